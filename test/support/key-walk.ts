@@ -1,10 +1,9 @@
 import type { RingKey } from '../../src/codec/index.ts';
 import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
-import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
+import { answersRequest, FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
 import { targetKey, operatorKeys, usableKeys } from '../../src/memberlist/key-state/state.ts';
 import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
-import { hearKeyMessage } from '../../src/memberlist/keys/key-listener.ts';
 import { KeyStore } from '../../src/memberlist/keys/key-store.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
@@ -18,6 +17,15 @@ const [A, B, C] = KEYS as [RingKey, RingKey, RingKey];
 const LISTS = [[A], [A], [A, B], [A, B], [B, A], [B, A], [B], [B, C], [C]];
 const NAMES = new Map(KEYS.map(({ fingerprint }, at) => [fingerprint, 'ABC'[at] ?? `r${at - 3}`]));
 
+const REACTIONS = [
+  ['hasAdopted', 'adopts'],
+  ['isConfirmed', 'confirms'],
+  ['hasCoordinator', 'waits'],
+  ['asks', 'asks'],
+  ['isShared', 'shares'],
+  ['answers', 'answers'],
+] as const;
+
 const nameOf = (key: RingKey | string): string =>
   NAMES.get(typeof key === 'string' ? key : key.fingerprint) ?? '-';
 const listOf = (keys: readonly (RingKey | string)[]): string => keys.map(nameOf).join();
@@ -29,23 +37,21 @@ class Member {
   /** What the member did besides changing its keys. */
   readonly #reactions: string[] = [];
   readonly #keyring: Keyring;
-  readonly #parts: Parameters<typeof hearKeyMessage>[0];
 
   constructor(configured: readonly RingKey[], saved: StoredKeys | null) {
     const bytesOf = (keys: readonly RingKey[]) => keys.map(({ bytes }) => bytes);
-    const note = (what: string) => () => this.#reactions.push(what);
     const ignore = (): void => undefined;
     this.#keyring = new Keyring(bytesOf(saved?.ring ?? configured), [32]);
     const context = {
       keyring: this.#keyring,
       ports: { clock: { now: () => 0 }, logger: { info: ignore } },
+      warn: { keyReturned: ignore },
       table: { memberCount: () => this.memberCount },
     };
     const observer = {
       onChange: ignore,
       onStep: ignore,
       onNews: ignore,
-      onReturn: ignore,
       onOlder: ignore,
     };
     const store = new KeyStore(
@@ -53,21 +59,8 @@ class Member {
       { list: configured, isHandWritten: false, saved },
       observer,
     );
-    const parts = {
-      store,
-      coordinator: {
-        overtaken: note('adopts'),
-        confirmed: note('confirms'),
-        sawCoordinator: note('waits'),
-      },
-      requests: { answered: () => true, ask: note('asks'), end: note('shares') },
-      survey: { heard: ignore },
-      renewal: { withheld: ignore },
-      transport: { send: note('answers') },
-    };
     this.store = store;
     this.list = configured;
-    this.#parts = parts as never;
   }
 
   /** Every key with which the member can seal or open a key message. */
@@ -83,7 +76,10 @@ class Member {
     // Sending notes the size of the cluster, which decides whose keys prevail.
     this.send('ask', 0, seal);
     const key = this.sealingKeys.find(({ fingerprint }) => fingerprint === seal.fingerprint);
-    if (key !== undefined) hearKeyMessage(this.#parts, message, { key }, { host: '', port: 0 });
+    if (key === undefined) return;
+    const type = answersRequest(message) ? 'answer' : 'message';
+    const outcome = this.store.apply({ type, message, seal: key, isCommand: false });
+    for (const [reaction, word] of REACTIONS) if (outcome[reaction]) this.#reactions.push(word);
   }
 
   describe(): string {

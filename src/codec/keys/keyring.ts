@@ -15,9 +15,14 @@ export interface RingKey {
 
 /** Information about a key that is safe to display. */
 export interface KeyInfo {
+  /** Eight hex digits that identify the key, the same on every member. */
   readonly fingerprint: string;
+  /** Whether this key encrypts outgoing traffic. */
   readonly isPrimary: boolean;
-  /** Packets and streams that this member has encrypted with the key since it was added. */
+  /**
+   * Packets and streams that this member has encrypted with the key since it was added. On the memberlist
+   * wire, the cluster-wide total should stay below 2^32 per key. `WARN_KEY_WORN` is raised at half of that.
+   */
   readonly sealedMessages: number;
 }
 
@@ -234,8 +239,12 @@ export class Keyring {
   }
 }
 
-function requireKey(key: Uint8Array | string, allowedLengths: readonly number[]): Uint8Array {
-  const { bytes, rule } = readKey(key, allowedLengths);
+export function requireKey(
+  key: Uint8Array | string,
+  allowedLengths: readonly number[],
+  read: typeof readKey = readKey,
+): Uint8Array {
+  const { bytes, rule } = read(key, allowedLengths);
   if (bytes !== null) return bytes;
   const text = `the key must be ${rule} (got ${String(withheld(key))})`;
   const sizeBytes = isBytes(key) ? key.length : null;

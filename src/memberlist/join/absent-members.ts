@@ -41,16 +41,10 @@ export class AbsentMembers {
     const onGone = ({ host, name, port, state }: Member): void => {
       const [address, goneAt] = [{ host, port }, ports.clock.now()];
       const { listedAt = goneAt, startId = NO_BYTES } = table.get(name) ?? {};
-      const heardAt = state === 'left' ? goneAt : endpoints.heardAt(address);
-      const latest = Math.max(heardAt, listedAt + TOGETHER_MS, goneAt - DETECTION_MS);
-      this.#runs.push({
-        name,
-        address,
-        startId,
-        listedAt,
-        heardAt: Math.min(latest, goneAt),
-        goneAt,
-      });
+      const lastSign = state === 'left' ? goneAt : endpoints.heardAt(address);
+      const latest = Math.max(lastSign, listedAt + TOGETHER_MS, goneAt - DETECTION_MS);
+      const heardAt = Math.min(latest, goneAt);
+      this.#runs.push({ name, address, startId, listedAt, heardAt, goneAt });
       if (this.#runs.length > MAX_RUNS) this.#runs.shift();
     };
     events.listeners.on('fail', onGone);
@@ -89,17 +83,14 @@ export class AbsentMembers {
    */
   isMajority(count?: number, countsStrangers = true): boolean {
     const { pinger, rejoin, seeds, table } = this.#context;
-    const failed = this.#failed().filter(({ name }) => {
-      const peer = rejoin.lost.get(name);
-      return countsStrangers || peer === undefined || !this.#strangers.has(peer);
-    });
+    const failed = this.#failed().filter((it) => countsStrangers || !it.isStranger);
     const strange = countsStrangers ? this.strangeSeeds().length : 0;
     const listed = strange === 0 ? [] : seeds.hosts().map(({ host }) => host);
     const reached = this.#otherHosts(listed, seeds.unansweredHosts()).length + 1;
     const against = failed.filter(({ isReplaced }) => isReplaced !== true).length + strange;
     const isMost = 2 * (count ?? table.memberCount()) > table.memberCount() + against;
     if (isMost && reached > strange && this.#areOutlived(failed)) return true;
-    for (const peer of failed.flatMap(({ name }) => rejoin.lost.get(name) ?? [])) {
+    for (const peer of failed.flatMap((it) => it.peer ?? [])) {
       if (this.#pinged.has(peer)) continue;
       this.#pinged.add(peer);
       pinger.streamPing(peer, PING_MS, (it) =>
@@ -111,9 +102,8 @@ export class AbsentMembers {
 
   /** Notes that the process at an address has refused all our keys. */
   refusedBy(address: Address): void {
-    const { lost } = this.#context.rejoin;
-    for (const peer of lost.names().flatMap((name) => lost.get(name) ?? []))
-      if (sameAddress(peer.address, address)) this.#strangers.add(peer);
+    for (const { peer } of this.#failed())
+      if (peer !== undefined && sameAddress(peer.address, address)) this.#strangers.add(peer);
   }
 
   #known(): Address[] {
@@ -121,13 +111,15 @@ export class AbsentMembers {
   }
 
   /** The failed members that nobody has forgotten, and whose ports are neither closed nor another member's. */
-  #failed(): { name: string; isReplaced?: boolean }[] {
+  #failed(): { name: string; isReplaced?: boolean; isStranger: boolean; peer: Peer | undefined }[] {
     const { delegates, endpoints, rejoin } = this.#context;
     const all = delegates.failedMembers?.() ?? rejoin.lost.names().map((name) => ({ name }));
-    return all.filter(({ name }) => {
-      const peer = rejoin.lost.get(name);
+    return all.flatMap((member) => {
+      const peer = rejoin.lost.get(member.name);
       const holder = peer && endpoints.find(peer.address);
-      return !rejoin.lost.hasEnded(name) && (holder?.state !== 'alive' || holder.name === name);
+      const isTaken = holder?.state === 'alive' && holder.name !== member.name;
+      if (isTaken || rejoin.lost.hasEnded(member.name)) return [];
+      return { ...member, peer, isStranger: peer !== undefined && this.#strangers.has(peer) };
     });
   }
 

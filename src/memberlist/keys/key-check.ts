@@ -1,5 +1,5 @@
 import type { ErrorMessage, PushPullMessage } from '../../codec/index.ts';
-import { toHex } from '../../codec/index.ts';
+import { fromDigits, toHex } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberFacts } from '../members/member.ts';
@@ -33,8 +33,8 @@ export class KeyCheck {
   /** Adds the fingerprints of the keys that we can decrypt with to a push/pull request. */
   offer(request: PushPullMessage): PushPullMessage {
     const names = namesOf(this.#context.keyring.openers()).slice(0, MAX_OFFERED);
-    const bytes = (names.join('').match(/../g) ?? []).map((pair) => Number.parseInt(pair, 16));
-    return names.length === 0 ? request : { ...request, keys: Uint8Array.from(bytes) };
+    const keys = fromDigits(names.join(''), 'hex');
+    return keys?.length ? { ...request, keys } : request;
   }
 
   /** Notes which key a member used to answer our ping, if it is not our primary key. */

@@ -1,6 +1,4 @@
 import { KEY_MESSAGE_BYTES } from '../../codec/index.ts';
-import type { Address } from '../../runtime/index.ts';
-import type { Uses } from '../member-context.ts';
 
 /*
  * A port forward or a firewall may pass no UDP, so an unanswered request or step is also sent over a stream. The stream
@@ -19,19 +17,4 @@ export function keyDatagramReader(
     length += piece.length;
     if (piece.length > 0 && length === datagram.length) onWhole(datagram);
   };
-}
-
-/** Sends a datagram over a new stream, and passes on the answer. @returns a function that ends the stream */
-export function sendOverStream(
-  { ports }: Uses<'ports'>,
-  to: Address,
-  datagram: Uint8Array,
-  onAnswer: (datagram: Uint8Array) => void,
-): () => void {
-  const connection = ports.transport.dial(to, {
-    onData: keyDatagramReader(onAnswer),
-    onClose: () => undefined,
-  });
-  connection.write(datagram);
-  return () => connection.destroy();
 }

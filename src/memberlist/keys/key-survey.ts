@@ -3,7 +3,6 @@ import type { Timer } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { isMember } from '../members/member.ts';
 import { admittingKeys, isSameKey, isSendable, operatorKeys, without } from '../key-state/state.ts';
 import type { MajorityContext } from './majority.ts';
 import type { KeyTransport } from './key-transport.ts';
@@ -122,7 +121,7 @@ export class KeySurvey {
       rounds: 0,
     });
     const left = (record: MemberRecord): number => search.triesLeft.get(record) ?? TRIES;
-    const open = table.all().filter((each) => isMember(each) && !each.isLocal && left(each) > 0);
+    const open = table.peers().filter((each) => left(each) > 0);
     // Even with nobody to ask, wait a few rounds: a member that has just started may not know its peers yet.
     if (open.length === 0 && search.rounds >= TRIES) return this.#conclude(search);
     open.sort(

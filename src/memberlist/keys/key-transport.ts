@@ -8,7 +8,7 @@ import { answersRequest } from '../key-state/key-message.ts';
 import { includesKey, usableKeys } from '../key-state/state.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { sharesTime } from '../go/index.ts';
-import { sendOverStream } from './key-stream.ts';
+import { keyDatagramReader } from './key-stream.ts';
 import type { KeyStore } from './key-store.ts';
 import type { MajorityContext } from './majority.ts';
 
@@ -45,16 +45,21 @@ export class KeyTransport {
   }
 
   /**
-   * Opens a datagram with any key that we have. Returns null if it is invalid. The message is null if the datagram has
+   * Opens a datagram with any key that we have. Returns null if it is invalid or a replay. The message is null if the datagram has
    * another format: members of 1.9 repeat their requests and steps in an earlier one.
    */
-  open(datagram: Uint8Array): (Envelope & { readonly message: KeyMessage | null }) | null {
+  open(
+    datagram: Uint8Array,
+    from: Address,
+  ): (Envelope & { readonly message: KeyMessage | null }) | null {
     const opened = this.#codec.open(datagram, openingKeys(this.#store.keys));
     if (opened === null) return null;
     const { body, key } = opened;
     if (!isKeyBody(body)) return { key, message: null };
     const message = decodeKeyBody(body, wireKeyLengths(this.#context.config.wire));
-    return message && { key, message };
+    return message === null || this.#isReplay(datagram, message, key, from)
+      ? null
+      : { key, message };
   }
 
   /**
@@ -64,7 +69,7 @@ export class KeyTransport {
    * pass, because a process without that key cannot learn this time. Replaying them does no harm: the request holds no
    * key, and the answer counts only with the random token of an open request.
    */
-  isReplay(datagram: Uint8Array, message: KeyMessage, key: RingKey, from: Address): boolean {
+  #isReplay(datagram: Uint8Array, message: KeyMessage, key: RingKey, from: Address): boolean {
     if (message.kind === 'ask' || answersRequest(message)) return false;
     // A message under a key that is out of use cannot change our keys. Skip the check for it, because the check would
     // let it advance the cluster's time.
@@ -82,13 +87,11 @@ export class KeyTransport {
 
   /** Sends a datagram over a new stream, which also brings the answer. @returns a function that ends the stream */
   stream(to: Address, key: RingKey, kind: KeyMessage['kind'], token: number): () => void {
-    let end: (() => void) | undefined;
-    const carry = (datagram: Uint8Array): void => {
-      end = sendOverStream(this.#context, to, datagram, (answer) =>
-        this.#onStreamAnswer(answer, to),
-      );
-    };
-    this.send(to, { key, carry }, kind, token);
-    return () => end?.();
+    const connection = this.#context.ports.transport.dial(to, {
+      onData: keyDatagramReader((answer) => this.#onStreamAnswer(answer, to)),
+      onClose: () => undefined,
+    });
+    this.send(to, { key, carry: (datagram) => void connection.write(datagram) }, kind, token);
+    return () => connection.destroy();
   }
 }

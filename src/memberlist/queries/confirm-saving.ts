@@ -12,13 +12,11 @@ export async function confirmSaving(context: Context): Promise<void> {
   const { clock } = context.ports;
   for (const end = clock.now() + OUTNUMBERED_MS; ;) {
     const { doubters } = await askWitnesses(context);
-    if (doubters.length === 0 && context.absent.isMajority()) {
-      assertInCluster(context);
-      return;
-    }
+    if (doubters.length === 0 && context.absent.isMajority()) break;
     if (clock.now() >= end) throw noMajority(context, doubters);
     await sleep(clock, 500, context.queries.stopped);
   }
+  assertInCluster(context);
 }
 
 /**

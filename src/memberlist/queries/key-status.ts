@@ -1,5 +1,6 @@
-import { sample } from '../../runtime/index.ts';
+import { mapSome, sample } from '../../runtime/index.ts';
 import { reportOf } from '../key-state/outgoing.ts';
+import { namesOf } from '../key-state/state.ts';
 import type { KeysContext } from '../keys/key-manager.ts';
 import type { KeyStatus } from '../keys/keyring-api.ts';
 import type { MajorityContext } from '../keys/majority.ts';
@@ -14,30 +15,25 @@ type Context = AskContext & KeysContext & MajorityContext & Uses<'ports' | 'tabl
 
 /** What a member says about its keys, and about the members that may run behind a partition. */
 interface Report extends Pick<StatusHead, 'absent' | 'added' | 'admits' | 'isOutnumbered'> {
-  readonly keys: readonly { readonly fingerprint: string }[];
+  /** The fingerprints of its keyring. */
+  readonly ring: readonly string[];
 }
 
 /** Asks all members what they do with a key. Only their answers travel, and no key. */
 export async function keyStatus(context: Context, fingerprint: string): Promise<KeyStatus> {
   const reports = await reportsOf(context, context.table.all().filter(isMember));
   context.queries.stopped.throwIfAborted();
-  const silent = absentIn(context, reports);
-  const found: Record<keyof KeyStatus, string[]> = {
-    using: [],
-    accepting: [],
-    lacking: [],
-    silent,
-  };
-  for (const [name, report] of reports) {
-    const at = report?.keys.findIndex((key) => key.fingerprint === fingerprint);
-    if (report === null) silent.push(name);
-    else if (at === 0) found.using.push(name);
-    else
-      found[at !== -1 || report.admits.includes(fingerprint) ? 'accepting' : 'lacking'].push(name);
-  }
-  for (const list of Object.keys(found) as (keyof KeyStatus)[])
-    found[list] = [...new Set(found[list])].sort();
-  return Object.freeze(found);
+  const named = (list: keyof KeyStatus): string[] =>
+    [...reports].flatMap(([name, it]) => (listOf(it, fingerprint) === list ? name : [])).sort();
+  const [using, accepting, lacking] = [named('using'), named('accepting'), named('lacking')];
+  const silent = [...new Set([...named('silent'), ...absentIn(context, reports)])].sort();
+  return Object.freeze({ using, accepting, lacking, silent });
+}
+
+function listOf(report: Report | null, fingerprint: string): keyof KeyStatus {
+  if (report === null) return 'silent';
+  if (report.ring[0] === fingerprint) return 'using';
+  return [...report.ring, ...report.admits].includes(fingerprint) ? 'accepting' : 'lacking';
 }
 
 /** Asks all members for the keys that a change has added, and finds those that every member who answers has. */
@@ -74,24 +70,19 @@ function absentIn({ absent, table }: Context, reports: Map<string, Report | null
 async function reportsOf(context: Context, members: readonly MemberRecord[]) {
   const { keys: ours } = context.keyManager.store;
   const ask = async ({ address, isLocal }: MemberRecord): Promise<Report | null> => {
-    if (isLocal) return { ...reportOf(ours), keys: ours.ring };
+    if (isLocal) return { ...reportOf(ours), ring: namesOf(ours.ring) };
     const lines = askMember(context, address, { ask: 'status' }, ANSWER_MS, { signal: undefined });
     for await (const head of lines) {
       const { absent = [], added, admits, isOutnumbered = false, keys } = head as StatusHead;
       // A malformed answer throws here.
-      const names = keys.map(({ fingerprint }) => ({ fingerprint }));
+      const ring = keys.map(({ fingerprint }) => fingerprint);
       const away = absent.slice(0, MAX_ABSENT).map(String);
-      return { absent: away, added: [...added], admits: [...admits], isOutnumbered, keys: names };
+      return { absent: away, added: [...added], admits: [...admits], isOutnumbered, ring };
     }
     return null;
   };
-  const [open, reports] = [[...members], new Map<string, Report | null>()];
-  const work = async (): Promise<void> => {
-    for (let record = open.pop(); record !== undefined; record = open.pop())
-      reports.set(record.name, await ask(record).catch(() => null));
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
-  return reports;
+  const reports = await mapSome(members, AT_ONCE, async (it) => ask(it).catch(() => null));
+  return new Map(members.map(({ name }, at) => [name, reports[at] ?? null]));
 }
 
 const ANSWER_MS = 3000;

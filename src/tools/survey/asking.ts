@@ -2,6 +2,8 @@ import type { AnswerLine } from '../../memberlist/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { Received } from './fields.ts';
 
+export { mapSome } from '../../runtime/index.ts';
+
 /** Names the type of an answer's lines. */
 export function linesOf<Line extends AnswerLine>(
   answer: AsyncIterable<AnswerLine>,
@@ -18,21 +20,6 @@ export async function collect<Line extends AnswerLine = AnswerLine>(
     if (lines.push(line) > MAX_LINES) throw new StateError('ERR_REMOTE', 'an answer is too long');
   }
   return lines;
-}
-
-/** Maps items, at most `width` at a time. The results are in the order of the items. */
-export async function mapSome<T, R>(
-  items: readonly T[],
-  width: number,
-  map: (item: T) => Promise<R>,
-): Promise<R[]> {
-  const results: R[] = [];
-  const waiting = items.entries();
-  const work = async (): Promise<void> => {
-    for (const [at, item] of waiting) results[at] = await map(item);
-  };
-  await Promise.all(Array.from({ length: Math.min(width, items.length) }, work));
-  return results;
 }
 
 /** Groups items by a key, in the order of their first appearance. */

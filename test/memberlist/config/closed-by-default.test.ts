@@ -155,6 +155,7 @@ test('a key that was made from an unset variable is refused, at a start and late
       await assert.rejects(Memberlist.create({ ...LOCAL, encryption: { keys: [key] } }), /unset/);
       await assert.rejects(db.rotateKey({ revoke: true, key }), /unset/);
       assert.throws(() => db.keyring.add(key), /unset/);
+      assert.throws(() => db.keyring.replaceKeys([key], key), /unset/);
     }
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 
-import { hidingKeyPaths, shownKeyPath } from '../../../src/memberlist/index.ts';
+import { shownKeyPath, withoutKeyPath } from '../../../src/memberlist/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/files.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
@@ -75,7 +75,7 @@ slow(
 
 test('an error of the file system keeps its reason, but no part of the key', async () => {
   const error = await new Promise((resolve) =>
-    hidingKeyPaths(nodeFiles()).write(SECRET, '', resolve),
+    nodeFiles().write(SECRET, '', (failure) => resolve(withoutKeyPath(failure!, SECRET))),
   );
   assert.match(inspect(error), /ENOENT/);
   assert.doesNotMatch(inspect(error), SHOWN);

@@ -23,7 +23,10 @@ function driverOfMany() {
     delegates: {},
     keyring: new Keyring([], [32]),
     ports: { clock, logger: silentLogger, random: new SeededRandom(1) },
-    table: { all: () => members, memberCount: () => COUNT },
+    table: {
+      peers: () => members.filter(({ state }) => state === 'alive'),
+      memberCount: () => COUNT,
+    },
   } as never;
   const ignore = (): void => undefined;
   const store = new KeyStore(
@@ -33,7 +36,6 @@ function driverOfMany() {
       onStep: () => coordinator.changed(),
       onChange: ignore,
       onNews: ignore,
-      onReturn: ignore,
       onOlder: ignore,
     },
   );
