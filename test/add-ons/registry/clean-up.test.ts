@@ -174,3 +174,13 @@ test('a check that withdraws its own instance leaves no timer', () =>
     };
     assert.equal(timersAfter(false), timersAfter(new Promise(() => undefined)));
   }));
+
+test('a hedged call that outlives its node leaves no timer behind, and still gets its answer', (t) =>
+  withFleet({ ...ALONE, checks: true }, async ({ world, backend }) => {
+    t.mock.method(globalThis, 'fetch', () => world.sleep(500).then(() => new Response(null)));
+    backend.orders.register({ name: 'n1', url: 'http://orders.test' });
+    const call = backend.orders.fetch('/', { hedgeMs: 200 });
+    await world.sleep(10);
+    await backend.db.close();
+    assert.equal((await call).status, 200);
+  }));
