@@ -74,15 +74,18 @@ export const MESSAGE_RULES: readonly Rule[] = [
       const toldAt = new Map<string, number>();
       for (const lost of history.of('lost'))
         if (lost.reason === 'missed') toldAt.set(lost.life, lost.n);
+      const joinedAt = new Map(history.of('member').map(({ life, atMs }) => [life, atMs]));
+      const enteredAt = ({ entered, life }: Stay): number =>
+        Math.max(entered?.atMs ?? Infinity, joinedAt.get(life.id) ?? Infinity);
       for (const message of history.of('sending')) {
         const sender = history.stayOf(message);
         if (sender === undefined || isRefused(history, message)) continue;
         for (const [stay] of listenersOf(history, message, Infinity)) {
           const { life } = stay;
           if (arrivals(message, life) !== undefined || !keep(TODAY, life, sender.life)) continue;
-          // Members that have been ready for a shorter time need not know of each other yet.
-          const readyAt = Math.max(...[stay, sender].map((it) => it.entered?.atMs ?? Infinity));
-          if (readyAt > message.atMs - KNOWN_MS || (toldAt.get(life.id) ?? 0) > message.n) continue;
+          // Members that have only just joined need not know of each other yet.
+          if (Math.max(enteredAt(stay), enteredAt(sender)) > message.atMs - KNOWN_MS) continue;
+          if ((toldAt.get(life.id) ?? 0) > message.n) continue;
           yield `${life.id} never got ${messageText(message)}, and no messagesLost after it`;
         }
       }

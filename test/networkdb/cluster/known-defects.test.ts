@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Network } from '../../../src/index.ts';
-import { utf8 } from '../../../src/index.ts';
+import { bytes, utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
@@ -121,9 +121,9 @@ test('a member at maxBytes keeps fetching tombstones of two tables that push eac
     const [unlimited] = await joinAll(world);
     const sizes = { a: [250, 20, 250], b: [380, 190, 240, 120, 190] };
     for (const [name, values] of Object.entries(sizes)) {
-      for (const [key, bytes] of values.entries()) {
-        unlimited!.table(name).set(`${key}`, new Uint8Array(bytes));
-        unlimited!.table(name).delete(`${key}`);
+      for (const [key, length] of values.entries()) {
+        unlimited!.table(name).set(`${key}`.padEnd(length + 1), new Uint8Array(0));
+        unlimited!.table(name).delete(`${key}`.padEnd(length + 1));
       }
     }
     const fetched = (): number => db.stats().tables.counters['tables.comparisons.fetched'] ?? 0;
@@ -131,6 +131,19 @@ test('a member at maxBytes keeps fetching tombstones of two tables that push eac
     const before = fetched();
     await world.sleep(10_000);
     assert.ok(fetched() - before >= 10, `${fetched() - before} fetched`);
+    assert.ok(warnings.has('WARN_LIMIT'));
+  });
+});
+
+test('entries beyond maxEntries end with their writer, whose stop rejects', async () => {
+  await simulate({ nodes: 2, config: { limits: { maxEntries: 2 } } }, async (world) => {
+    const [writer, full] = await joinAll(world);
+    const warnings = new Set<string>();
+    world.node('n2').db.on('warning', ({ code }) => warnings.add(code));
+    for (const key of ['a', 'b', 'c'])
+      writer!.table('t', bytes, { lifetime: 'network' }).set(key, new Uint8Array(1));
+    await assert.rejects(world.node('n1').db.stop(), { code: 'ERR_TIMEOUT' });
+    assert.equal(full!.table('t', bytes, { lifetime: 'network' }).size, 2);
     assert.ok(warnings.has('WARN_LIMIT'));
   });
 });
