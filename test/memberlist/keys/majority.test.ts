@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
 import { admits } from '../../support/admits.ts';
-import { slow } from '../../support/slow.ts';
+import { seedsUpTo, slow } from '../../support/slow.ts';
 
 /* A revocation needs a majority, however it is ordered. */
 
@@ -274,3 +274,25 @@ test('a member that fails just as its side rejoins the larger one blocks no revo
     assert.deepEqual((await revoke(caller)).missing, ['n2']);
   });
 });
+
+slow(
+  'a newcomer gives no half a majority for step 3 in the files, whoever notices the partition first',
+  async () => {
+    for (const seed of seedsUpTo(9))
+      await simulate({ seed, nodes: 0, network: { latencyMs: 5, jitterMs: 40 } }, async (world) => {
+        const files = new MemoryFiles();
+        files.set('/keys', OLD);
+        const typed = { files, config: { encryption: { keyFile: '/keys' } } };
+        const old = await world.spawnMany(6, { config });
+        await world.sleep(10_000);
+        for (const { db } of old) db.keyring.add(NEW);
+        world.partition([old.slice(3)]);
+        files.set('/keys', `${OLD},${NEW}`);
+        const newcomer = await world.spawn({ ...typed, join: false });
+        await newcomer.db.join([old[0]!.host]);
+        files.set('/keys', NEW);
+        await world.sleep(NOTICED_MS);
+        assert.equal(newcomer.db.keyring.list().length, 2);
+      });
+  },
+);

@@ -482,3 +482,24 @@ test('two jobs that are the seeds of each other pass for the cluster', async () 
     assert.deepEqual([stored, using], [[NEW], ['n1', 'n2', 'n3']]);
   });
 });
+
+slow(
+  'a call that fails keeps the old key in the store, also if the files have brought its new one',
+  async () => {
+    await simulate({ ...options, nodes: 0 }, async (world) => {
+      const files = new MemoryFiles();
+      files.set('/keys', OLD);
+      const { db } = await world.spawn({ files, config: { encryption: { keyFile: '/keys' } } });
+      const other = await world.spawn();
+      let stored = [OLD];
+      const save = async (keys: string[]): Promise<void> => {
+        files.set('/keys', (stored = keys).join());
+        other.db.keyring.add(OTHER);
+        await world.sleep(3000);
+      };
+      const call = db.rotateKey({ revoke: true, key: NEW, save });
+      await assert.rejects(call, { code: 'ERR_ROTATION_BLOCKED' });
+      assert.deepEqual(stored, [OLD, NEW]);
+    });
+  },
+);
