@@ -28,10 +28,9 @@ export interface MessageStreamEvents {
  *
  * It reads and writes one chunk per turn of the event loop and respects backpressure, so a large message neither blocks
  * the loop nor piles up in memory. The transport drops idle streams. The deadline here drops slow ones: it allows a
- * base time plus one second per MiB transferred. A user message carries tables, which must get through however slow the
- * uplink is, so it gets another second per 1,000 bytes. So does the first frame that arrives, because it may begin one.
- * Stalls of this process are not the peer's fault, so the deadline
- * leaves them out.
+ * base time plus one second per MiB transferred. A user message carries tables, which may have to pass a slow uplink, so
+ * it gets another millisecond per byte, up to five minutes. So does a first frame that has yet to show its type. Stalls
+ * of this process are not the peer's fault, so the deadline leaves them out.
  */
 export class MessageStream {
   readonly reader: StreamReader;
@@ -46,6 +45,8 @@ export class MessageStream {
   #sentBytes = 0;
   /** The size of a user message that is being sent, or the authenticated part of one that is being received. */
   #userBytes = 0;
+  /** The type of the message that is being received, once its first frame has been read. */
+  #type: number | undefined;
   #deadline: Timer;
   #longLived: StreamHandlers | null = null;
   #isStopped = false;
@@ -140,7 +141,6 @@ export class MessageStream {
    * stream in one turn. So a turn decrypts about 64 KiB and parses one piece. Small chunks share a turn.
    */
   *#read(opener: StreamOpener, { onRead }: MessageStreamEvents): Steps {
-    let type: number | undefined;
     let turnBytes = 0;
     for (;;) {
       while (opener.hasMore !== true && this.#arrived.length === 0) yield 'resume';
@@ -151,7 +151,7 @@ export class MessageStream {
       turnBytes += bytes.length;
       let parsedBytes = 0;
       for (const plaintext of plaintexts) {
-        type ??= plaintext[0];
+        const type = (this.#type ??= plaintext[0]);
         if (type === MESSAGE_TYPE.user) this.#userBytes += plaintext.length;
         const pieceBytes = type === MESSAGE_TYPE.pushPull ? RECORDS_PIECE_BYTES : TURN_BYTES;
         for (let at = 0; at < plaintext.length;) {
@@ -189,9 +189,11 @@ export class MessageStream {
 
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
     const clock = this.#context.listening;
+    const firstBytes = (): number =>
+      this.#type === undefined ? Math.min(this.receivedBytes, TURN_BYTES) : 0;
     const extraMs = (): number =>
       (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE +
-      (this.#userBytes + Math.min(this.receivedBytes, TURN_BYTES)) * MS_PER_USER_BYTE;
+      Math.min((this.#userBytes + firstBytes()) * MS_PER_USER_BYTE, MAX_USER_MS);
     const leftMs = (): number => baseAt + extraMs() - clock.now();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
@@ -211,6 +213,7 @@ function* sealInSteps(
 
 const MS_PER_BYTE = 1000 / 2 ** 20;
 const MS_PER_USER_BYTE = 1;
+const MAX_USER_MS = 300_000;
 /**
  * The bytes of a push/pull that are parsed in one turn: a few hundred records, or about two milliseconds of work. Other
  * messages are only copied, so they use the larger {@link TURN_BYTES}.

@@ -137,8 +137,7 @@ test('the oldest unauthenticated stream is evicted first, even if it has just se
 
 for (const [type, mebibytes, atLeastMs, belowMs] of [
   ['pushPull', 2, 12_000, 12_100],
-  // The last record is incomplete, so it earns only the second per MiB.
-  ['user', 1, 67_000, 71_100],
+  ['user', 1, 311_000, 311_100],
   ['user', 6, 316_000, 316_100],
 ] as const) {
   slow(
