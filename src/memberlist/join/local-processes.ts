@@ -3,7 +3,6 @@ import { formatAddress, isLocalScope } from '../../runtime/index.ts';
 import { workersHost } from '../config/choose-address.ts';
 import { portsOf } from '../config/port-range.ts';
 import type { Uses } from '../member-context.ts';
-import { withoutMembers } from '../members/endpoint-index.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
 
@@ -23,12 +22,12 @@ import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
  * is skipped without a warning if it rejects our key.
  */
 
-type Context = Uses<'config' | 'delegates' | 'endpoints' | 'local' | 'ports' | 'table'> & {
+type Context = Uses<'config' | 'delegates' | 'endpoints' | 'local' | 'ports'> & {
   readonly networkMarkers: NetworkMarkerSockets;
   readonly seeds: {
     readonly hasAny: boolean;
     mayHideWorker(address: Address): boolean;
-    isFrozen(address: Address): boolean;
+    hasOutdatedAnswer(address: Address): boolean;
   };
 };
 
@@ -80,25 +79,19 @@ export class LocalProcesses {
   }
 
   /**
-   * Whether a replica may run on this host that is no member and has not answered. For a caller of `joinCluster()`, that
-   * holds of each port until it has been tried, or has shown another service. A process of another service counts once
-   * it is found frozen, because it may be a replica of the member that asks.
+   * Whether a process may run in this host's range of ports that has never answered. Whatever its service, it may be a
+   * replica of the member that asks. One that has answered and failed since is in the reports of failed members.
    */
   get hasSilentReplica(): boolean {
-    const { config, local, networkMarkers, seeds, table } = this.#context;
-    const mayBeReplica = (it: Address): boolean => {
-      const identity = this.#identities.get(it.port);
-      const isStranger = identity?.hasPortMarker === true && identity.names.length === 0;
-      if (isStranger && seeds.isFrozen(it)) return true;
-      return (this.#markerSockets !== null && !isStranger) || networkMarkers.sharesAny(it);
-    };
-    const silent = (config.bindPorts === null ? [] : portsOf(config.bindPorts))
-      .map((port) => ({ host: workersHost(config), port }))
-      .filter(
-        (it) => it.port !== local.address.port && mayBeReplica(it) && seeds.mayHideWorker(it),
+    const { config, endpoints, local, seeds } = this.#context;
+    const isSilent = (port: number): boolean => {
+      const address = { host: workersHost(config), port };
+      if (!seeds.mayHideWorker(address) || seeds.hasOutdatedAnswer(address)) return false;
+      return (
+        port !== local.address.port && endpoints.find({ ...local.address, port }) === undefined
       );
-    const advertised = silent.map(({ port }) => ({ host: local.address.host, port }));
-    return silent.length > 0 && withoutMembers(table, advertised).length > 0;
+    };
+    return config.bindPorts !== null && portsOf(config.bindPorts).some(isSilent);
   }
 
   /** The local processes that have accepted a connection. */

@@ -285,7 +285,11 @@ test('a new member waits for a frozen worker on another host, although its succe
 });
 
 test('a new member waits for a frozen holder, although a later process of another service answers for its host', async () => {
-  for (const end of ['wakes', 'is killed'] as const) {
+  for (const [end, afterMs] of [
+    ['wakes', 0],
+    ['wakes', 20_000],
+    ['is killed', 20_000],
+  ] as const) {
     await simulate({ seed: 1 }, async (world) => {
       const bindPorts = { from: 7946, to: 7948 };
       const options = { seeds: [1, 3].map(hostOf), bindPorts };
@@ -294,7 +298,7 @@ test('a new member waits for a frozen holder, although a later process of anothe
       holder.setFlag('on');
       holder.process.pause(90_000);
       await readyWorker(world, 'billing', { host: hostOf(1), options: { bindPorts } });
-      await world.sleep(20_000);
+      await world.sleep(afterMs);
       const fresh = new Worker(world, 'shop', { host: hostOf(3), options });
       await world.sleep(30_000);
       assert.equal(fresh.joined, null);
@@ -338,5 +342,17 @@ test('a ready process of another service does not excuse a frozen holder on the 
     assert.match(fresh.log, /still joining shop.*:7946, .* has not answered.*let it run/);
     await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
     assert.equal(fresh.flagWhenReady, 'on');
+  });
+});
+
+test('a node from create() reports a frozen holder on its host too', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const old = await start(world, 'billing', 1, [1]);
+    await old.network.ready();
+    old.rates.set('vat', '19');
+    old.process.pause(30_000);
+    const host = hostOf(1);
+    await world.spawn({ host, join: false, config: { bindPorts: { from: 7946, to: 7948 } } });
+    assert.equal(await ratesOnceReady(await start(world, 'billing', 3, [1, 3])), '19');
   });
 });
