@@ -7,6 +7,7 @@ import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { loadRelease } from '../../../testkit/released.ts';
+import { atMost, costOf } from '../../support/costs.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 
@@ -216,6 +217,19 @@ test('all learn of a kill although the member that would tell it was killed too'
     const service = await new Service(world).grow(12);
     for (const { process } of [service.take(), service.take()]) process.crash();
     await service.untilWhole(4_000);
+  });
+});
+
+slow('after a heal, no member repeats an announcement to a neighbour that has it', async () => {
+  await simulate({ nodes: 16 }, async (world) => {
+    const hosts = world.nodes.map(({ host }) => host);
+    world.partition([hosts.filter((_, at) => at % 2 === 1)]);
+    await world.sleep(90_000);
+    world.heal();
+    await world.until(() => world.hasOneView());
+    await world.sleep(600);
+    const { packets } = await costOf(world, () => world.sleep(2_000));
+    atMost(packets / hosts.length, 10, 'packets');
   });
 });
 
