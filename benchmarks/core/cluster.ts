@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { Child } from '../../testkit/child.ts';
 import { nodeName } from '../framework/workload.ts';
+import type { Span, Usage } from './idle.ts';
+import { IdleCycle } from './idle.ts';
 import type { Answer, Order, Place } from './orders.ts';
 import { trafficSoFar } from './traffic.ts';
 
@@ -10,10 +13,10 @@ import { trafficSoFar } from './traffic.ts';
 
 export type Host = Child<Order, Answer>;
 
-/** Totals of all processes, at one time or between two. */
-export type Usage = Readonly<Record<'ms' | 'cpuMs' | 'bytes' | 'dials', number>>;
-
 const ORDER_LIMIT_MS = 300_000;
+const SAMPLE_MS = 50;
+/** Linux gives processor time in hundredths of a second. */
+const TICK_MS = 10;
 
 export const ask = (host: Host, order: Order): Promise<Answer> =>
   host.ask(order, undefined, ORDER_LIMIT_MS);
@@ -24,6 +27,12 @@ export const sum = (values: readonly number[]): number => values.reduce((a, b) =
 export function residentBytes({ pid }: Host, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   return 1_024 * Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1]);
+}
+
+/** Reads the processor time of a process without waking it. */
+function cpuMsOf({ pid }: Host): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+  return TICK_MS * sum(fields.slice(11, 13).map(Number));
 }
 
 export class Cluster {
@@ -64,19 +73,19 @@ export class Cluster {
   }
 
   /** Starts the standing members, and waits until each lists all. */
-  async form(): Promise<void> {
+  async form(spreadMs: number): Promise<void> {
     const { hosts, seed } = this;
     for (const [at, host] of hosts.entries()) {
       const places = this.places.filter((_, i) => i % hosts.length === at);
       await ask(host, { do: 'add', places, seed });
     }
     await this.askAll({ do: 'meet', count: this.places.length, seed });
-    await this.askAll({ do: 'publish' });
+    await this.askAll({ do: 'publish', spreadMs });
     await this.askAll({ do: 'list', count: this.places.length });
   }
 
-  /** @returns what the standing members and those of `others` have used while `work` ran */
-  async usageOf(others: readonly Host[], work: () => Promise<unknown>): Promise<Usage> {
+  /** @returns the totals of the standing members and those of `others`, before and after `work` */
+  async usageOf(others: readonly Host[], work: () => Promise<unknown>): Promise<Span> {
     const read = async (): Promise<Usage> => {
       const reports = [...this.hosts, ...others].map((host) => ask(host, { do: 'report' }));
       const cpuMs = sum((await Promise.all(reports)).map((answer) => answer.cpuMs));
@@ -84,9 +93,18 @@ export class Cluster {
     };
     const before = await read();
     await work();
-    const after = await read();
-    const added = (key: keyof Usage): number => after[key] - before[key];
-    return { ms: added('ms'), cpuMs: added('cpuMs'), bytes: added('bytes'), dials: added('dials') };
+    return [before, await read()];
+  }
+
+  /** Watches the standing members for one cycle. */
+  async idle(cycleMs: number): Promise<IdleCycle> {
+    const samples: Usage[] = [];
+    do {
+      await delay(SAMPLE_MS);
+      const cpuMs = sum(this.hosts.map(cpuMsOf));
+      samples.push({ ms: performance.now(), cpuMs, ...trafficSoFar() });
+    } while (samples.at(-1)!.ms < samples[0]!.ms + cycleMs);
+    return new IdleCycle(samples, cycleMs);
   }
 
   /** How often a standing member has dropped an instance from its list. */

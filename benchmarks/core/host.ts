@@ -97,6 +97,13 @@ async function add(places: readonly Place[], seed: string): Promise<void> {
   }
 }
 
+async function publish(spreadMs: number): Promise<void> {
+  for (const member of members) {
+    await delay(spreadMs / members.length);
+    member.publish();
+  }
+}
+
 /** The seed is a name that lists every member and this one, as a headless Service of Kubernetes does. */
 async function start(place: Place, running: readonly string[]): Promise<void> {
   const resolver: Resolver = {
@@ -135,7 +142,7 @@ async function obey(order: Order): Promise<Partial<Answer>> {
   if (order.do === 'add') await add(order.places, order.seed);
   else if (order.do === 'meet')
     await until(() => members.every(({ db }) => db.peers(NETWORK).length >= order.count));
-  else if (order.do === 'publish') for (const member of members) member.publish();
+  else if (order.do === 'publish') await publish(order.spreadMs);
   else if (order.do === 'start') await start(order.place, order.running);
   else if (order.do === 'list') await untilListed(order.count);
   else if (order.do === 'stop')

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
+import { pushPullScaleMs } from '../../src/memberlist/members/formulas.ts';
 import { releaseFolder, RELEASES } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
@@ -13,14 +14,15 @@ import { buildGo } from '../framework/programs.ts';
 import { runsOf, takeTurns } from '../framework/runs.ts';
 import type { Plan } from './play.ts';
 import { JOBS } from './play.ts';
-import { tableOf } from './table.ts';
+import { summaryOf, tableOf } from './table.ts';
 
 const HOST = fileURLToPath(new URL('host.js', import.meta.url));
 const PLAYER = fileURLToPath(new URL('player.js', import.meta.url));
 const RUN_LIMIT_MS = 3_600_000;
-/** Go's members each exchange their tables once in 30 s, so a shorter idle time would meet only some of them. */
-const WAITS = { restMs: 10_000, idleMs: 30_000, writeMs: 10_000, tailMs: 4_000 };
-const QUICK_WAITS = { restMs: 2_000, idleMs: 2_000, writeMs: 1_000, tailMs: 1_000 };
+/** Both sides exchange tables at this interval, and member lists at a multiple that grows with the cluster. */
+const SYNC_MS = 30_000;
+const WAITS = { spreadMs: 60_000, restMs: 10_000, writeMs: 10_000, tailMs: 4_000 };
+const QUICK_WAITS = { spreadMs: 0, restMs: 2_000, cycleMs: 2_000, writeMs: 1_000, tailMs: 1_000 };
 /** Runs the rest of its arguments in a network of their own, where every member has an address on loopback. */
 const IN_NAMESPACE = [
   '--net',
@@ -36,7 +38,7 @@ const COMMAND: Command = {
   summary:
     "What every core job costs a large cluster, beside Go's NetworkDB. Needs Linux, root, ip and Go.",
   help: `  --sides A,B   networkdb, Go, a release (${RELEASES.join(', ')}) or the folder of a build (default: networkdb,Go)
-  --jobs A,B    of ${JOBS.join(', ')} (default: all, in about three minutes for each side and run)
+  --jobs A,B    of ${JOBS.join(', ')} (default: all, in about four minutes for each side and run)
   --members N   the members that keep running (default: 100)
   --rate N      the writes of all members in a second (default: 10)
   --entries N   the entries of the large table (default: 100000)
@@ -58,12 +60,14 @@ const COMMAND: Command = {
 
 async function run(values: CommandValues): Promise<number> {
   const sides = String(values['sides'] ?? 'networkdb,Go').split(',');
+  const size = numberOf(values, 'members', 100, { min: 2, max: 1_000 });
   const plan: Omit<Plan, 'command'> = {
     jobs: chosen(values, 'jobs', JOBS, String) ?? JOBS,
-    size: numberOf(values, 'members', 100, { min: 2, max: 1_000 }),
+    size,
     writesPerSecond: numberOf(values, 'rate', 10, { min: 1, max: 1_000 }),
     entries: numberOf(values, 'entries', 100_000, { min: 1, max: 1_000_000 }),
     rounds: numberOf(values, 'rounds', 3, { min: 1, max: 100 }),
+    cycleMs: pushPullScaleMs(SYNC_MS, size),
     ...(values['quick'] === true ? QUICK_WAITS : WAITS),
   };
   const runs = runsOf(values, 1);
@@ -78,6 +82,7 @@ async function run(values: CommandValues): Promise<number> {
     return JSON.parse(await inNamespace(args)) as Figures;
   });
   console.log(tableText(tableOf(plan, sides, results)));
+  if (sides.indexOf('Go') > 0) console.log(tableText(summaryOf(plan, sides, results)));
   return 0;
 }
 

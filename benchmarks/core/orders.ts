@@ -23,8 +23,11 @@ export type Order =
   | { readonly do: 'add'; readonly places: readonly Place[]; readonly seed: string }
   /** Waits until each of those knows `count` members on the network. */
   | { readonly do: 'meet'; readonly count: number; readonly seed: string }
-  /** Lets each of those publish its instance. */
-  | { readonly do: 'publish' }
+  /**
+   * Lets each of those publish its instance. Ours then open links, whose keep-alives do not fit the cycle of `idle.ts`.
+   * So they take turns for `spreadMs`, which makes that traffic even. Go's need not.
+   */
+  | { readonly do: 'publish'; readonly spreadMs: number }
   /** Starts one member as a service does, and publishes its instance. `running` has the addresses of all others. */
   | { readonly do: 'start'; readonly place: Place; readonly running: readonly string[] }
   /** Stops the members gracefully. */

@@ -2,8 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import { median } from '../../testkit/report/statistics.ts';
 import type { Figures } from '../framework/bench.ts';
-import type { Host, Usage } from './cluster.ts';
+import type { Host } from './cluster.ts';
 import { ask, Cluster, residentBytes, sum } from './cluster.ts';
+import type { IdleCycle, Span } from './idle.ts';
 import type { Place } from './orders.ts';
 
 /* One run of one side: its jobs, one after the other, in one cluster. */
@@ -23,10 +24,12 @@ export interface Plan {
   readonly writesPerSecond: number;
   /** Of the large table. */
   readonly entries: number;
+  /** The time over which our standing members publish their instances. */
+  readonly spreadMs: number;
   /** Lets earlier gossip end. A member of Go that starts before that can wait 30 s for each peer that has not heard of it. */
   readonly restMs: number;
-  /** For how long the idle cluster is measured. */
-  readonly idleMs: number;
+  /** After this long, all periodic exchanges repeat. The idle cluster is measured for as long. */
+  readonly cycleMs: number;
   /** For how long the writes warm up, and then for how long they count. */
   readonly writeMs: number;
   /** How long an event still counts after all know of it, because gossip goes on repeating it. */
@@ -36,7 +39,7 @@ export interface Plan {
 /** What happened once. */
 interface Event {
   /** Of the whole cluster, including what it would have used while idle. */
-  readonly usage: Usage;
+  readonly usage: Span;
   /** Its other figures. */
   readonly figures: Figures;
 }
@@ -44,8 +47,6 @@ interface Event {
 /** A new process still compiles and collects for a moment after it has loaded its code. */
 const LOADED_MS = 300;
 const COSTS = ['cpuMs', 'bytes', 'dials'] as const;
-
-const mean = (values: readonly number[]): number => sum(values) / values.length;
 
 class Jobs {
   readonly #plan: Plan;
@@ -157,14 +158,13 @@ class Jobs {
   }
 }
 
-/** Sums up a job's events. What the idle cluster uses in the same time is subtracted. */
-function figuresOf(job: Job, events: readonly Event[], idle: Usage, sumUp = mean): Figures {
+/** The medians of a job's events, less what the idle cluster uses. They leave out one that has met a periodic task. */
+function figuresOf(job: Job, events: readonly Event[], idle: IdleCycle): Figures {
   const all = events.map(({ usage, figures }): Figures => {
-    const net = (cost: keyof Usage): number =>
-      (usage[cost] - (idle[cost] * usage.ms) / idle.ms) / (figures['times'] ?? 1);
-    return { ...figures, ...Object.fromEntries(COSTS.map((cost) => [cost, net(cost)])) };
+    const costs = COSTS.map((cost) => [cost, idle.above(usage, cost) / (figures['times'] ?? 1)]);
+    return { ...figures, ...(Object.fromEntries(costs) as Figures) };
   });
-  const read = (key: string): number => sumUp(all.map((figures) => figures[key] ?? NaN));
+  const read = (key: string): number => median(all.map((figures) => figures[key] ?? NaN));
   return Object.fromEntries(Object.keys(all[0] ?? {}).map((key) => [`${job} ${key}`, read(key)]));
 }
 
@@ -174,7 +174,7 @@ export async function play(plan: Plan): Promise<Figures> {
   const jobs = new Jobs(plan, cluster);
   const has = (job: Job): boolean => plan.jobs.includes(job);
   try {
-    await cluster.form();
+    await cluster.form(plan.spreadMs);
     await delay(plan.restMs);
     // This round does not count. It lets the standing members compile their part.
     await jobs.startAndStop();
@@ -183,29 +183,24 @@ export async function play(plan: Plan): Promise<Figures> {
     while ((has('start') || has('stop')) && rounds.length < plan.rounds)
       rounds.push(await jobs.startAndStop());
     // A young cluster is busier, so an earlier baseline would make the events look too cheap.
-    await delay(plan.tailMs);
-    let idle = await cluster.usageOf([], () => delay(plan.idleMs));
+    const idle = await cluster.idle(plan.cycleMs);
     const figures: Record<string, number> = {
-      'idle cpuMs': (idle.cpuMs * 1_000) / idle.ms,
-      'idle bytes': (idle.bytes * 1_000) / idle.ms,
+      'idle cpuMs': idle.perSecond('cpuMs'),
+      'idle bytes': idle.perSecond('bytes'),
       'idle allBytes': sum(cluster.hosts.map((host) => residentBytes(host))),
     };
-    const note = (job: Job, events: readonly Event[], sumUp?: typeof mean): void =>
-      void Object.assign(figures, figuresOf(job, events, idle, sumUp));
+    const note = (job: Job, events: readonly Event[]): void =>
+      void Object.assign(figures, figuresOf(job, events, idle));
     for (const job of ['start', 'stop'] as const)
       note(
         job,
         rounds.map((round) => round[job]),
       );
-    // The median leaves out a join that has met Go's periodic exchange.
-    if (has('join')) note('join', await jobs.joins(), median);
-    // The last two jobs change what the idle cluster uses. A killed member is dialled for a day, so there is only one
-    // kill, and the writes get a new baseline. They come last, because Go's backlog outlasts them.
+    if (has('join')) note('join', await jobs.joins());
+    // A killed member is dialled for a day, so there is only one kill, and only the far dearer writes follow it. They
+    // come last, because Go's backlog outlasts them.
     if (has('kill')) note('kill', [await jobs.kill()]);
-    if (has('write')) {
-      if (has('kill')) idle = await cluster.usageOf([], () => delay(plan.restMs));
-      note('write', [await jobs.write()]);
-    }
+    if (has('write')) note('write', [await jobs.write()]);
     const ended = rounds.length + (has('kill') ? 1 : 0);
     return {
       ...figures,

@@ -1,7 +1,13 @@
 import type { ReportTable } from '../../testkit/report/report.ts';
 import type { Figures } from '../framework/bench.ts';
 import type { Comparison } from '../framework/summary.ts';
-import { comparisonTable, medianOrNull, ratiosOf } from '../framework/summary.ts';
+import {
+  comparisonTable,
+  medianOrNull,
+  medianText,
+  ratiosOf,
+  ratioText,
+} from '../framework/summary.ts';
 import type { Job, Plan } from './play.ts';
 
 /* The rows of the report, and our aims. */
@@ -80,5 +86,34 @@ export function tableOf(
     ...table,
     columns: [...table.columns, 'aim beside Go'],
     rows: table.rows.map((cells, at) => [...cells, aims[at]!]),
+  };
+}
+
+/** The table of `docs/reference/performance.md`: our medians, and their ratios to Go. Those that we lose are bold. */
+export function summaryOf(
+  { entries, jobs, writesPerSecond }: Pick<Plan, 'entries' | 'jobs' | 'writesPerSecond'>,
+  sides: readonly string[],
+  results: readonly (readonly Figures[])[],
+): ReportTable {
+  const [ours = [], go = []] = [results[0], results[sides.indexOf('Go')]];
+  const titles: Partial<Record<Job, string>> = {
+    write: `a write of 100 bytes, at ${writesPerSecond} a second`,
+    join: `a joiner fetches ${entries.toLocaleString('en')} entries`,
+  };
+  const cells = (figure: string, unit: keyof typeof UNITS): string[] => {
+    const read = (runs: readonly Figures[]): number[] =>
+      runs.map((figures) => (figures[figure] ?? NaN) / UNITS[unit]);
+    const ratio = medianText(ratiosOf(read(ours), read(go)), '', ratioText);
+    return [medianText(read(ours), unit), Number(ratio) > 1 ? `**${ratio}**` : ratio];
+  };
+  return {
+    title: 'For the performance page',
+    columns: ['job', 'bytes', 'ratio to Go', 'CPU time', 'ratio', 'until all know', 'ratio'],
+    rows: jobs.map((job) => [
+      titles[job] ?? ROWS[job][0],
+      ...cells(`${job} bytes`, 'kB'),
+      ...cells(`${job} cpuMs`, 'ms'),
+      ...cells(`${job} knownMs`, 'ms'),
+    ]),
   };
 }

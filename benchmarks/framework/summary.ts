@@ -50,12 +50,12 @@ function numberText(value: number): string {
   return String(Number(value.toPrecision(Math.abs(value) < 1 ? 2 : 3)));
 }
 
-function ratioText(ratio: number): string {
+export function ratioText(ratio: number): string {
   if (ratio > 0 && ratio < 0.01) return ratio.toPrecision(1);
   return ratio.toFixed(ratio < 10 ? 2 : 1);
 }
 
-function medianText(samples: Samples, unit: string, format = numberText): string {
+export function medianText(samples: Samples, unit: string, format = numberText): string {
   const middle = medianOrNull(samples);
   return middle === null ? '' : `${format(middle)} ${unit}`.trim();
 }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
+import { IdleCycle } from '../../benchmarks/core/idle.ts';
 import { tableOf } from '../../benchmarks/core/table.ts';
 import { slow } from '../support/slow.ts';
 
@@ -23,6 +24,14 @@ test('the benchmark of the core jobs judges each aim by the ratio to Go', () => 
       ['an idle second: CPU time', '9 ms', '0.90', '0.8: missed'],
     ],
   );
+});
+
+test('the baseline of a core job is what the idle cluster uses at the same point of its cycle', () => {
+  const at = (ms: number, bytes: number) => ({ ms, bytes, cpuMs: 0, dials: 0 });
+  const idle = new IdleCycle([at(100, 0), at(110, 900), at(120, 950), at(130, 1_000)], 30);
+  const above = (fromMs: number, toMs: number): number =>
+    idle.above([at(fromMs, 0), at(toMs, 1_000)], 'bytes');
+  assert.deepEqual([above(70, 80), above(170, 180), above(150, 170)], [100, 950, 50]);
 });
 
 slow('the benchmark of the core jobs counts what all members use', { skip }, async () => {
