@@ -9,6 +9,7 @@ import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { sayComplete } from './completion.ts';
+import { bystandersOf } from './keeping.ts';
 import type { Transfer } from './transfer.ts';
 
 /*
@@ -45,7 +46,7 @@ export function hasJoiner(state: Context, network: string): boolean {
 
 /**
  * Waits until a member that stays holds the lasting entries of a network. The wait also ends if no such member is left,
- * or if this node leaves the network meanwhile.
+ * if only joiners are left that need a bystander to get them, or if this node leaves the network meanwhile.
  *
  * @param createWaiter - sets the time limit
  * @returns whether a member holds them
@@ -66,6 +67,10 @@ export async function handOver(
     return inTurn(localName, staying);
   };
   const isHeld = (): boolean => candidates().some((name) => confirmation.outcomes.has(name));
+  const needsDetour = (): boolean =>
+    !transfer.isStreaming &&
+    candidates().every((it) => !attachments.isReady(network, it) && !outboxes.links.isUsable(it)) &&
+    bystandersOf(state, network).some((it) => outboxes.links.isUsable(it));
   const asked = new Set<string>();
   const members = (): string[] => {
     // A member that is getting our tables in a bulk sync would get a second copy of those that are on their way.
@@ -94,7 +99,7 @@ export async function handOver(
     scope: 'lasting',
     members,
     onProgress: () => {
-      const isAlone = candidates().length === 0 && !transfer.awaitsMember;
+      const isAlone = (candidates().length === 0 || needsDetour()) && !transfer.awaitsMember;
       if (keyspaces.length === 0 || isHeld() || isAlone) finish();
     },
     onLeft: finish,

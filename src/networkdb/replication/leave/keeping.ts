@@ -1,6 +1,7 @@
 import type { WriteAck } from '../../../codec/index.ts';
 import { encodeTableEventMessage, NO_HISTORY, WRITES_KIND } from '../../../codec/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
+import type { Uses } from '../../replica/context.ts';
 import { runsRelease2 } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
@@ -33,6 +34,20 @@ export type KeptSince = 'leave' | 'file' | 'spare' | 'deposit';
 export interface Roads {
   readonly router: Router;
   readonly bulkSync: Pick<BulkSync, 'request'>;
+}
+
+/** The members outside a network that could keep its entries, the best first. */
+export function bystandersOf(
+  state: Uses<'attachments' | 'localName' | 'nodes'>,
+  network: string,
+): string[] {
+  const { attachments, localName, nodes } = state;
+  const bystanders = nodes
+    .names('active')
+    .filter((it) => runsRelease2(state, it) && !attachments.isParticipant(network, it));
+  // A draining member is probably about to stop.
+  const rank = (member: string): number => Number(isDraining(state, member));
+  return inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
 }
 
 /** The departure of entries that this node keeps until a member holds them. */
@@ -68,9 +83,11 @@ export class Keeping extends Departure {
     // A bystander would not keep tombstones alone.
     if (this.deletesUntil !== null) return members;
     if (this.#stop === null)
-      return this.#needsDetour(members) ? this.#bystanders().slice(0, MAX_BYSTANDERS) : members;
+      return this.#needsDetour(members)
+        ? bystandersOf(this.state, this.network).slice(0, MAX_BYSTANDERS)
+        : members;
     const { asked, skipped } = this.#stop;
-    const bystanders = this.#bystanders().filter(
+    const bystanders = bystandersOf(this.state, this.network).filter(
       (it) => asked.size < MAX_BYSTANDERS || asked.has(it),
     );
     return [...members, ...bystanders].filter((it) => !skipped.includes(it));
@@ -126,16 +143,6 @@ export class Keeping extends Departure {
     const isOutOfReach = (member: string): boolean =>
       !this.isReachable(member) && !isSuspectedHere(this.state.membership, member);
     return this.since !== 'deposit' && members.length > 0 && members.every(isOutOfReach);
-  }
-
-  #bystanders(): string[] {
-    const { attachments, localName, nodes } = this.state;
-    const bystanders = nodes
-      .names('active')
-      .filter((it) => runsRelease2(this.state, it) && !attachments.isParticipant(this.network, it));
-    // A draining member is probably about to stop.
-    const rank = (member: string): number => Number(isDraining(this.state, member));
-    return inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
   }
 
   protected checksum(): Uint8Array {

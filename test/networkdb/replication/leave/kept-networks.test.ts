@@ -146,6 +146,40 @@ test('a keeper that cannot reach the joiner passes the entries through a third m
   });
 });
 
+test('a last member that stops passes the entries through a third one if it cannot reach the joiner', async () => {
+  await withTenant(async (world, [last, , next]) => {
+    await next.db.joinNetwork('hosts');
+    world.cut(last, next);
+    const joined = next.db.joinNetwork('tenant');
+    await world.sleep(10_000);
+    await last.db.stop();
+    assert.equal(policies(await joined).get('ingress'), 'deny');
+  });
+});
+
+test('a stopping keeper passes over a member that falls silent after its first answer', async () => {
+  for (const afterMs of [6, 7, 8, 9])
+    await withTenant(async (world, [keeper, first, second], held, warnings) => {
+      held.leave();
+      const stopped = keeper.db.stop();
+      await world.sleep(afterMs);
+      world.cut(keeper, first);
+      await stopped;
+      assert.deepEqual([keptBy(first) + keptBy(second) > 0, warnings], [true, []]);
+    });
+});
+
+test('a network starts without the file of a member that has stopped and reached no heir', async () => {
+  await withTenant(
+    async (world, [last, next]) => {
+      world.network.cut(last.host, next.host, 'both', 'streams');
+      await last.db.stop();
+      assert.equal(await ingressAt(next), undefined);
+    },
+    [WITH_FILE, {}],
+  );
+});
+
 test('a former member waits for a silent holder, although its file has an older copy', async () => {
   await withTenant(
     async (world, [former, holder], held) => {
