@@ -503,3 +503,17 @@ slow(
     });
   },
 );
+
+test('a rotation goes on if replaceKeys() gets its first list meanwhile', async () => {
+  await simulate(options, async (world) => {
+    const { keyring } = world.node('n2').db;
+    const saved: string[][] = [];
+    const call = world
+      .node('n1')
+      .db.rotateKey({ revoke: true, key: NEW, save: (it) => saved.push(it) });
+    while (keyring.list().length === 1) await world.sleep(1);
+    keyring.replaceKeys([OLD, NEW], OLD);
+    await call;
+    assert.deepEqual(saved, [[OLD, NEW], [NEW]]);
+  });
+});
