@@ -84,6 +84,7 @@ export class Transfer {
    */
   #chooseHeir(): void {
     const { router, state } = this.#parts;
+    const { links } = router.outboxes;
     const all = othersOn(state, this.network).map((it) => router.outboxes.of(this.network, it));
     const since = Math.max(this.#startedAt, state.clock.now() - stallTimeoutMs(state) / 2);
     const taking = all.filter((it) => !it.isLeaving && it.movedAt(this.#startedAt) > since);
@@ -93,8 +94,10 @@ export class Transfer {
     }
     for (const outbox of all) {
       outbox.passOver(this.#heir !== undefined && outbox !== this.#heir);
-      if (outbox.isPassedOver && isCurrent(state, outbox.member))
-        router.streams.memberGone(outbox.member);
+      // Writes that took streams while a link was down would be second copies.
+      const { isPassedOver, member } = outbox;
+      if (links.isOpen(member) || (isPassedOver && links.supports(member)))
+        router.streams.memberGone(member);
     }
     this.#timer = state.life.after(CHECK_MS, () => this.#chooseHeir());
   }
