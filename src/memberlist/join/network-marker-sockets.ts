@@ -48,6 +48,11 @@ export class NetworkMarkerSockets {
     if (bindPorts !== null || bindPort !== 0) this.#binding = bindingOf(bound);
   }
 
+  /** Whether this node shows some network. */
+  get isOnAny(): boolean {
+    return this.#held.size > 0;
+  }
+
   enter(network: string): void {
     if (this.#binding === null || this.#held.size >= MAX_MARKERS) return;
     const release = this.#markerSockets?.hold(markerOf(this.#binding, network), () => undefined);

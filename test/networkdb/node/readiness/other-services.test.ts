@@ -350,9 +350,18 @@ test('a node from create() reports a frozen holder on its host too', async () =>
     const old = await start(world, 'billing', 1, [1]);
     await old.network.ready();
     old.rates.set('vat', '19');
-    old.process.pause(30_000);
-    const host = hostOf(1);
-    await world.spawn({ host, join: false, config: { bindPorts: { from: 7946, to: 7948 } } });
+    old.process.pause(90_000);
+    const { db } = await world.spawn({ host: hostOf(1), join: false, config: OPTIONS });
+    await db.on('warning', () => undefined).joinNetwork('shop');
     assert.equal(await ratesOnceReady(await start(world, 'billing', 3, [1, 3])), '19');
+  });
+});
+
+// A limit of the design: the process may as well belong to another project.
+test('a node that is on no network hides a frozen process beside it', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    (await start(world, 'billing', 1, [1])).process.pause(90_000);
+    await world.spawn({ host: hostOf(1), join: false, config: OPTIONS });
+    await (await start(world, 'billing', 3, [1, 3])).network.ready({ timeoutMs: 2_000 });
   });
 });
