@@ -76,6 +76,8 @@ export const WORK_RULES: readonly Rule[] = [
     *check(history) {
       const runs = new Map<string, Event<'due'>[]>();
       for (const due of history.of('due')) listAt(runs, `${due.network} ${due.run}`).push(due);
+      const wasRun = ({ network, run }: Event<'due'>): boolean =>
+        history.of('elected').some((it) => it.network === network && it.run === run && it.isOurs);
       for (const dues of runs.values()) {
         const [first] = dues as [Event<'due'>];
         const { network, run } = first;
@@ -84,8 +86,16 @@ export const WORK_RULES: readonly Rule[] = [
           .filter((one) => one.network === network && one.run === run && one.isOurs)
           .map(({ life }) => life);
         const text = `the run on ${network} ${when(first)} went to [${runners.join()}]`;
+        // Runs do not pile up: a call that still waits for its turn gives way to its member's next one.
+        const hasGivenWay = ({ life, n }: Event<'due'>): boolean => {
+          const isOwn = (it: Event<'due' | 'elected'>): boolean =>
+            it.life === life && it.network === network && it.n > n;
+          const next = history.of('due').find(isOwn);
+          const answer = history.of('elected').find((it) => isOwn(it) && it.run === run);
+          return next !== undefined && answer !== undefined && next.n < answer.n && wasRun(next);
+        };
         const isWilling = (due: Event<'due'>): boolean =>
-          history.stayOf(due)?.over === null && due.isJoining !== true;
+          history.stayOf(due)?.over === null && due.isJoining !== true && !hasGivenWay(due);
         if (runners.length === 0 && dues.some(isWilling)) yield text;
         const isChanging = history.stays.some(
           ({ entering, entered, over, ...stay }) =>

@@ -528,6 +528,14 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'due', network, run: 'r' });
     s.tell('a', { kind: 'elected', network, run: 'r', isOurs: isKept });
   },
+  'scheduled: a run gives way to one that nobody has asked for yet': (s, isKept) => {
+    const askNext = (): void => void s.tell('a', { kind: 'due', network, run: 's' });
+    s.tell('a', { kind: 'due', network, run: 'r' });
+    if (isKept) askNext();
+    s.tell('a', { kind: 'elected', network, run: 'r', isOurs: false });
+    if (!isKept) askNext();
+    s.tell('a', { kind: 'elected', network, run: 's', isOurs: true });
+  },
   'slow: a change is lost without an overflow': (s, isKept) => {
     const entry = s.set('a', 't0', 'v');
     s.rest(() => ({ tables: { t0: [entry] }, bySlowWatch: isKept ? ['k: v'] : [] }));
