@@ -32,12 +32,36 @@ async function withPair(scenario: Scenario): Promise<void> {
 
 test("a busy member's hits count elsewhere within a batch, also for a first refund or a lower limit", async () => {
   await withPair(async (a, b, world) => {
-    for (const key of ['ann', 'bob']) a.consume(key, 100);
+    for (const key of ['ann', 'ann', 'bob']) a.consume(key, 100);
     await world.sleep(SOON_MS);
-    assert.equal(b.consume('ann', 1).isAllowed, false);
+    assert.equal(b.consume('ann', 2).isAllowed, false);
     b.refund('bob');
     await world.sleep(SOON_MS);
     assert.equal(a.get('bob'), 0);
+  });
+});
+
+test('a refund that overtakes a lone hit takes it back, and no later one', async () => {
+  await withPair(async (a, b, world) => {
+    a.consume('ann', 100);
+    await world.sleep(SOON_MS);
+    assert.equal(b.get('ann'), 0);
+    for (const key of ['ann', 'bob']) b.refund(key);
+    b.consume('bob', 100);
+    await world.sleep(300);
+    a.consume('bob', 100);
+    await world.sleep(300);
+    assert.deepEqual([a.get('ann'), b.get('ann'), a.get('bob'), b.get('bob')], [0, 0, 2, 2]);
+  });
+});
+
+slow('a lone hit does not wait once a call has named a low limit', async () => {
+  await withPair(async (a, b, world) => {
+    a.consume('bob', 1);
+    await world.sleep(NEAR_MS);
+    a.consume('ann', 100);
+    await world.sleep(SOON_MS);
+    assert.equal(b.consume('ann', 1).isAllowed, false);
   });
 });
 
@@ -60,15 +84,15 @@ slow(
 );
 
 slow(
-  'a busy member whose keys are far from the limit, or over it, sends at most 40 messages a second',
+  'a busy member whose keys are far from the limit, or over it, sends ten messages a second',
   async (t) => {
     await withPair(async (a, _, world) => {
       a.hit('bot', 101);
-      await world.sleep(SOON_MS);
+      await world.sleep(600);
       world.node('n1').every(2, () => a.hitAgainst(100, 'bot'));
       const send = t.mock.method(a.shared.exchange.sender, 'send');
       await world.sleep(1_000);
-      assert.ok(send.mock.callCount() <= 40, `${send.mock.callCount()} messages`);
+      assert.ok(send.mock.callCount() <= 10, `${send.mock.callCount()} messages`);
     });
   },
 );
