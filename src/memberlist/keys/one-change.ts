@@ -18,9 +18,9 @@ export function changeUnderWay(keys: KeyState): Change[] {
   return isUnderWay(keys.state) ? latestChange(keys) : [];
 }
 
-/** The changes that the operator's step 1 has begun, by adding these keys. */
-export function changesTo(added: readonly string[]): Change[] {
-  return added.map((newKey) => ({ newKey, isRevoking: false }));
+/** The changes that the operator's step 1 has begun, by adding these keys. If ours is among them, we are its step 2. */
+export function changesTo(added: readonly string[], ours: string): Change[] {
+  return added.includes(ours) ? [] : added.map((newKey) => ({ newKey, isRevoking: false }));
 }
 
 /** Two changes clash if they go to different keys, and one would revoke the key of the other. */

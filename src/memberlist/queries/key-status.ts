@@ -41,10 +41,8 @@ export async function addedKeys(context: Context): Promise<Record<'byAll' | 'byS
   const answers = await reportsOf(context, context.table.all().filter(isMember));
   const reports = [...answers.values()].filter((report) => report !== null);
   const bySome = [...new Set(reports.flatMap(({ added }) => added))];
-  return {
-    bySome,
-    byAll: bySome.filter((it) => reports.every(({ admits }) => admits.includes(it))),
-  };
+  const byAll = bySome.filter((it) => reports.every(({ admits }) => admits.includes(it)));
+  return { byAll, bySome };
 }
 
 /**

@@ -5,6 +5,7 @@ import { operatorKeys } from '../../../src/memberlist/key-state/state.ts';
 import {
   ADVANCE,
   after,
+  begin,
   edit,
   handWritten,
   hear,
@@ -78,4 +79,17 @@ test('the same list again undoes no call', () => {
     { type: 'use', key: NEW },
   );
   assert.deepEqual(after(used, edit(OLD)), used);
+});
+
+test('an earlier text does not go back to the old key between its replacement and its revocation', () => {
+  const used = after(start([], handWritten(OLD)), edit(OLD, NEW), edit(NEW, OLD), ADVANCE);
+  for (const late of [edit(OLD), edit(OLD, NEW)])
+    assert.deepEqual(after(used, late, ADVANCE).ring, [NEW]);
+});
+
+test('a key that the file adds during a rotation to it stays when that is aborted', () => {
+  const keys = after(start([], handWritten(OLD)), begin(NEW, 'user'), edit(OLD, NEW), {
+    type: 'stop',
+  });
+  assert.deepEqual(operatorKeys(keys), [OLD, NEW]);
 });

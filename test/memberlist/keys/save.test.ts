@@ -517,3 +517,12 @@ test('a rotation goes on if replaceKeys() gets its first list meanwhile', async 
     assert.deepEqual(saved, [[OLD, NEW], [NEW]]);
   });
 });
+
+test('a call finishes its change although the lists of two callers have reached all members', async () => {
+  await simulate(options, async (world) => {
+    for (const { db } of world.nodes) for (const key of [OTHER, NEW]) db.keyring.add(key);
+    await world.node('n1').db.rotateKey({ revoke: true, key: NEW });
+    const { using } = await world.node('n2').db.keyring.status({ key: NEW });
+    assert.deepEqual([using.length, await admits(world, OTHER)], [3, false]);
+  });
+});
