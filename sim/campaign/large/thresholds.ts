@@ -37,6 +37,7 @@ export const THRESHOLDS: readonly Threshold[] = [
   ['tableBytes', 32_768, 'FIRST_CHUNK_BYTES', 'a sync has several chunks'],
   ['tableBytes', 1_048_576, 'SMALL_BYTES', 'a start does not rewrite the tables file'],
   ['tableBytes', 4_194_304, 'MAX_CHUNK_BYTES', 'the table exceeds the largest chunk'],
+  ['burst', 250, 'MAX_GOSSIPED_INSTEAD', "a silent link's writes are not gossiped at once"],
   ['burst', 256, 'MAX_KEPT_WRITES', 'a flush reconciles instead of sending writes again'],
   ['burst', 16_384, 'KEPT_COMPLETE_WRITES', 'a link stops carrying a second copy of each write'],
   ['burst', 32_768, 'MAX_KEYS', 'a link does not remember all unanswered keys'],
