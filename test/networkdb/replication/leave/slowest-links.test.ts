@@ -183,3 +183,18 @@ scene('a stop deposits the entries that it keeps', LARGE, async (scene) => {
     others.push(...(await Promise.all(others.splice(0).map(({ node }) => memberOf(node)))));
   });
 });
+
+scene('a stop turns to a bystander when its only heir does not return', LARGE, async (scene) => {
+  const { world, source, others, write, delivers } = scene;
+  const [heir, bystander] = others.splice(0) as [Member, Member];
+  bystander.network.leave();
+  await world.sleep(3_000);
+  write();
+  const stopped = source.node.db.stop();
+  await world.sleep(10_000);
+  heir.node.crash();
+  await delivers(2, async () => {
+    await stopped;
+    others.push(await memberOf(bystander.node));
+  });
+});
