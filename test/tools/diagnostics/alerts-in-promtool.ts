@@ -319,7 +319,7 @@ for (const [silentSeeds, alert] of [
     const { db, host } = await shop.spawnDb({ encryption: { keys: [KEY] }, silentSeeds });
     shop.network.cut(host, '10.1.0.1');
     await assert.rejects(shop.settle(db.join(['10.1.0.1'])));
-    await shop.settle(db.joinNetwork('shop'));
+    await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
     await scraped.pass(180);
     scraped.expect([alert], /^networkdb_(joining|ready)/);
   });
