@@ -194,6 +194,15 @@ for (const end of ['is no longer listed', 'refuses connections']) {
   );
 }
 
+test('the time for which join() has waited for a silent seed counts towards the warning', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    world.network.cut(hostOf(1), hostOf(2));
+    const { warnings } = await startReplica(world, 1, [hostOf(2)]);
+    await world.sleep(15_000 - world.now);
+    assert.ok(warnings.includes('WARN_JOINING'));
+  });
+});
+
 test('a dead host beside a ready member delays nothing', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startReplica(world, 1, []);
