@@ -55,11 +55,17 @@ export class AbsentMembers {
     return this.#runs.length > 0 || this.#context.table.memberCount() > 1;
   }
 
+  /** What we tell others. A joiner is not told of our suspects, so our earlier members must outnumber those too. */
+  get isOutnumbered(): boolean {
+    const all = this.#context.table.all();
+    const suspects = all.filter(({ state }) => state === 'suspect');
+    const since = Math.min(...suspects.map(({ stateChangedAt }) => stateChangedAt));
+    return !this.isMajority() || countEarlier(all.filter(isMember), since) <= 2 * suspects.length;
+  }
+
   /** The failed members that may still run, and that a revocation would shut out. A replacement is no proof of an end. */
   names(): string[] {
-    return this.#failed()
-      .map(({ name }) => name)
-      .sort();
+    return Array.from(this.#failed(), ({ name }) => name).sort();
   }
 
   /**

@@ -78,7 +78,7 @@ export class KeyTransport {
   }
 
   send(to: Address, { carry, key }: Envelope, kind: KeyMessage['kind'], token: number): void {
-    const isOutnumbered = kind === 'answer' && !this.#context.absent.isMajority();
+    const isOutnumbered = kind === 'answer' && this.#context.absent.isOutnumbered;
     const body = encodeKeyBody({ ...this.#store.message(kind, token, key), isOutnumbered });
     const datagram = this.#codec.seal(body, key);
     if (carry === undefined) this.#context.ports.transport.sendPacket(to, datagram);

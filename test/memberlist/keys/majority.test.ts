@@ -296,3 +296,19 @@ slow(
       });
   },
 );
+
+slow('a job that joins while the other side is only suspected takes it into account', async () => {
+  for (const away of [['n4'], ['n3', 'n4']])
+    await simulate({ nodes: 4, config }, async (world) => {
+      const seed = world.node('n1');
+      await world.sleep(10_000);
+      world.partition([away]);
+      const suspects = () => seed.db.members().filter(({ state }) => state === 'suspect');
+      await world.until(() => suspects().length === away.length);
+      const job = await world.spawn({ join: false });
+      world.partition([away]);
+      await job.db.join([seed.host]);
+      if (away.length === 1) assert.deepEqual((await revoke(job)).missing, away);
+      else await assert.rejects(revoke(job), BLOCKED);
+    });
+});
