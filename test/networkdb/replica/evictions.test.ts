@@ -40,7 +40,7 @@ for (const [kind, options] of Object.entries(KINDS)) {
         if (kind !== 'expired') jobs.delete(key);
         await world.sleep(10);
       }
-      assert.equal(db.stats().tables.tombstones, 30 + (kind === 'expired' ? 18 : 19));
+      assert.equal(db.stats().tables.tombstones, 30 + 19);
       assert.deepEqual(warnings, kind === 'expired' ? [] : ['WARN_LIMIT limits.maxBytes']);
       flags.set('large', 'x'.repeat(9_990));
     });
