@@ -190,7 +190,9 @@ export class MessageStream {
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
     const clock = this.#context.listening;
     const firstBytes = (): number =>
-      this.#type === undefined ? Math.min(this.receivedBytes, TURN_BYTES) : 0;
+      this.#type === undefined && this.receivedBytes >= MIN_FIRST_BYTES
+        ? Math.min(this.receivedBytes, TURN_BYTES)
+        : 0;
     const extraMs = (): number =>
       (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE +
       Math.min((this.#userBytes + firstBytes()) * MS_PER_USER_BYTE, MAX_USER_MS);
@@ -214,6 +216,8 @@ function* sealInSteps(
 const MS_PER_BYTE = 1000 / 2 ** 20;
 const MS_PER_USER_BYTE = 1;
 const MAX_USER_MS = 300_000;
+/** A stream that has brought less is stuck, not slow. */
+const MIN_FIRST_BYTES = 1_024;
 /**
  * The bytes of a push/pull that are parsed in one turn: a few hundred records, or about two milliseconds of work. Other
  * messages are only copied, so they use the larger {@link TURN_BYTES}.
