@@ -505,6 +505,27 @@ test('a wipe removes the copy in the file of a former member too', async () => {
   );
 });
 
+test('old news of a forget does not wipe the file of a keeper that has just restarted', async () => {
+  await withTenant(
+    async (world, [keeper, visitor, behind], held) => {
+      const visited = await visitor.db.joinNetwork('tenant');
+      await world.sleep(1_000);
+      world.partition([[behind]]);
+      visited.leave({ forget: true });
+      await world.sleep(100);
+      held.leave();
+      await world.sleep(2_000);
+      keeper.crash();
+      world.heal();
+      world.cut(visitor, behind);
+      const restarted = await world.restart(keeper, { join: [behind] });
+      await restarted.db.join([visitor.host]);
+      assert.equal(await ingressAt(restarted), 'deny');
+    },
+    [WITH_FILE, {}, {}],
+  );
+});
+
 test('a member that forgets a network of which it has nothing wipes no file', async () => {
   await withTenant(
     async (world, [former, crashed, visitor], held) => {
