@@ -13,7 +13,7 @@ export const scale: Command = {
   --instance-every N one in N members registers an instance, default 1
   --seed N           random seed, default 1
 
-Memory and time grow with the square of the size. Above 1,000 members, raise --max-old-space-size in NODE_OPTIONS.
+Memory and time grow with the square of the size. Above 1,600 members, raise --max-old-space-size in NODE_OPTIONS.
 `,
   options: {
     event: { type: 'string' },
@@ -30,6 +30,7 @@ Memory and time grow with the square of the size. Above 1,000 members, raise --m
       .map((members) => numberOf({ members }, 'members', 0, { min: 2, max: 10_000 }));
     const options = {
       event,
+      idleMs: 30_000,
       replaced: numberOf(values, 'replace', 20, { min: 1, max: Math.min(...sizes) }),
       instanceEvery: numberOf(values, 'instance-every', 1, { min: 1, max: 10_000 }),
       seed: numberOf(values, 'seed', 1, { min: 0, max: 1_000_000 }),
@@ -44,7 +45,8 @@ Memory and time grow with the square of the size. Above 1,000 members, raise --m
       });
       const times = event === 'deploy' ? replaced : 1;
       const each = [cost.packets, cost.bytes].map((sum) => sum / members / times);
-      const row = [members, cost.dials / times, ...each, cost.knownMs, heapBytes / 2 ** 20];
+      const dials = [cost.dials, cost.allDials].map((sum) => sum / times);
+      const row = [members, ...dials, ...each, cost.knownMs, heapBytes / 2 ** 20];
       rows.push(row.map(Math.round));
       if (sizes.length > 1) process.stderr.write(`${members} members are done\n`);
     }
@@ -57,6 +59,7 @@ Memory and time grow with the square of the size. Above 1,000 members, raise --m
 const COLUMNS = [
   'members',
   'connections of all',
+  'with idle ones',
   'packets of each',
   'bytes of each',
   'all know, ms',

@@ -13,16 +13,22 @@ export interface ScaleOptions {
   readonly instanceEvery: number;
   /** How many members a deploy replaces, a quarter of them at a time. */
   readonly replaced: number;
+  /** How long the idle traffic is measured. Periodic syncs come in waves, so a short time is inexact. */
+  readonly idleMs: number;
   readonly seed: number;
 }
 
 /** What an event cost all members, above what they send while idle. */
 export interface EventCost extends Traffic {
+  /** All connections of that time, with those of the periodic syncs. */
+  readonly allDials: number;
   /** From the end of the event until every member's lists were right. */
   readonly knownMs: number;
 }
 
-const IDLE_MS = 5_000;
+/** An idle member sends less than this in a second, and one that still gossips its cluster's start sends far more. */
+const CALM_BYTES = 500;
+const CALM_TRIES = 100;
 const AFTERMATH_MS = 3_000;
 /** Each side has declared the other failed by then, and most members are searching its hosts. */
 const PARTITION_MS = 40_000;
@@ -40,9 +46,9 @@ export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<Ev
     if (o.event !== 'start') {
       await service.grow(o.members, isInstance);
       await service.untilAllKnow();
-      await world.sleep(AFTERMATH_MS);
+      await untilCalm(service);
     }
-    const idle = await trafficOf(service, () => world.sleep(IDLE_MS));
+    const idle = await trafficOf(service, () => world.sleep(o.idleMs));
     if (o.event === 'heal') {
       const half = service.pods.filter((_, at) => at % 2 === 1);
       world.partition([half.map(({ process }) => process.host)]);
@@ -77,11 +83,20 @@ export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<Ev
     });
     atEnd?.();
     const above = (unit: keyof Traffic): number =>
-      Math.round(all[unit] - (idle[unit] * (world.now - beganAt)) / IDLE_MS);
+      Math.round(all[unit] - (idle[unit] * (world.now - beganAt)) / o.idleMs);
     for (const { process } of service.pods) process.crash();
-    return { dials: above('dials'), packets: above('packets'), bytes: above('bytes'), knownMs };
+    const cost = { dials: above('dials'), packets: above('packets'), bytes: above('bytes') };
+    return { ...cost, allDials: all.dials, knownMs };
   });
   return value;
+}
+
+async function untilCalm(service: Service): Promise<void> {
+  for (let tries = 0; tries < CALM_TRIES; tries += 1) {
+    const { bytes } = await trafficOf(service, () => service.world.sleep(AFTERMATH_MS));
+    if (bytes / service.pods.length / (AFTERMATH_MS / 1_000) < CALM_BYTES) return;
+  }
+  throw new Error('the members do not come to rest');
 }
 
 async function trafficOf(service: Service, act: () => Promise<unknown>): Promise<Traffic> {

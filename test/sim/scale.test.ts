@@ -9,7 +9,14 @@ import { quickOr, slow } from '../support/slow.ts';
 const REPLACED = 4;
 
 async function costOf(event: ScaleOptions['event'], members: number): Promise<EventCost> {
-  return playScale({ event, members, instanceEvery: 1, replaced: REPLACED, seed: 1 });
+  return playScale({
+    event,
+    members,
+    instanceEvery: 1,
+    replaced: REPLACED,
+    idleMs: 5_000,
+    seed: 1,
+  });
 }
 
 test('a replacement opens at most 25 connections, in a small cluster and in a larger one', async () => {
