@@ -3,6 +3,7 @@ import type { Step } from '../run/script.ts';
 import type { Dice } from './dice.ts';
 import type { Member } from './member.ts';
 import type { Platform } from './platform.ts';
+import { WORKER } from './platform.ts';
 
 /* Two sides of a partition claim the same key of some tenants. */
 
@@ -18,6 +19,7 @@ const NOTICE_MS = 20_000;
 export async function claimApart(platform: Platform, { ms }: Step, dice: Dice): Promise<void> {
   const { members, world } = platform;
   const current = members.filter(({ release }) => release === TODAY);
+  while (current.length < 3) current.push(await platform.start(WORKER, TODAY));
   const [loser, winner, neighbour] = dice.someOf(current, 3) as [Member, Member, Member];
   const third = dice.oneOf(members.filter((it) => ![loser, winner, neighbour].includes(it)));
   const tenants = Array.from({ length: TENANTS }, () => platform.newName('claimed'));
