@@ -3,7 +3,7 @@ import { CryptoError, StateError } from '../../runtime/index.ts';
 import type { RotationState } from '../key-state/key-message.ts';
 import { isUnderWay } from '../key-state/key-message.ts';
 import type { KeyState } from '../key-state/state.ts';
-import { isRevoked } from '../key-state/state.ts';
+import { isRevoked, isSendable, namesOf } from '../key-state/state.ts';
 
 /** A move to a key with which processes are meant to join. A routine rotation to a random key is none. */
 export type Change = Pick<RotationState, 'isRevoking' | 'newKey'>;
@@ -37,4 +37,13 @@ export function clash(ours: Change, others: readonly Change[]): StateError | nul
 export function assertNotRevoked(keys: KeyState, { fingerprint }: RingKey, advice: string): void {
   if (!isRevoked(keys, fingerprint)) return;
   throw new CryptoError('ERR_KEY_INVALID', `the key ${fingerprint} is revoked: ${advice}`);
+}
+
+/** A list is outdated if its first key is revoked, or if it has an earlier rotation's key without the latest one's. */
+export function assertCurrent(keys: KeyState, list: readonly RingKey[]): void {
+  const advice = 'the list is outdated, or else call keyring.add() and use() first';
+  assertNotRevoked(keys, list[0] as RingKey, advice);
+  const lacked = latestChange(keys).find(({ newKey }) => !namesOf(list).includes(newKey));
+  if (lacked !== undefined && list.some((key) => isSendable(keys, key)))
+    throw new CryptoError('ERR_KEY_INVALID', `the key ${lacked.newKey} is newer: ${advice}`);
 }

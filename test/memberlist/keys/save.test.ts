@@ -433,6 +433,27 @@ test('a list that reaches replaceKeys() after its rotation brings no revoked key
   });
 });
 
+test('lists that reach replaceKeys() after two rotations do not revoke the stored key', async () => {
+  await simulate(options, async (world) => {
+    const saved: string[][] = [];
+    for (const key of [NEW, OTHER])
+      await world.node('n1').db.rotateKey({ revoke: false, key, save: (it) => saved.push(it) });
+    const { keyring } = world.node('n2').db;
+    const refusal = { code: 'ERR_KEY_INVALID', message: /outdated/ };
+    for (const list of saved.splice(0, 2))
+      assert.throws(() => keyring.replaceKeys(list, list[0]!), refusal);
+    for (const list of saved) keyring.replaceKeys(list, list[0]!);
+    await world.sleep(5_000);
+    assert.ok(await admits(world, OTHER));
+    // The operator can still go back on purpose.
+    const other = world.node('n3').db.keyring;
+    other.add(NEW);
+    other.use(NEW);
+    other.replaceKeys([NEW], NEW);
+    assert.equal(other.list()[0]?.fingerprint, keyFingerprint(NEW));
+  });
+});
+
 slow('a key file that loses the key in use does not go back to its revoked first key', async () => {
   await simulate({ ...options, nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
