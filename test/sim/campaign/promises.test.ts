@@ -529,7 +529,7 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'elected', network, run: 'r', isOurs: isKept });
   },
   'scheduled: a run gives way to one that nobody has asked for yet': (s, isKept) => {
-    const askNext = (): void => void s.tell('a', { kind: 'due', network, run: 's' });
+    const askNext = (): void => s.tell('a', { kind: 'due', network, run: 's' });
     s.tell('a', { kind: 'due', network, run: 'r' });
     if (isKept) askNext();
     s.tell('a', { kind: 'elected', network, run: 'r', isOurs: false });
