@@ -245,6 +245,17 @@ test('an attachment that arrives before its node is applied when the node joins'
   self.kill();
 });
 
+test('a late attachment of a stopped process is not replayed for its successor', () => {
+  const { self } = bench();
+  receive(self, nodeEvent({ kind: 'leave', time: 20, node: 'peer' }));
+  receive(self, networkEvent({ kind: 'join', time: 19, node: 'peer', network: 'prod' }));
+  receive(self, networkEvent({ kind: 'join', time: 21, node: 'peer', network: 'next' }));
+  joined(self, 'peer', 2);
+  const isOn = (network: string): boolean => self.engine.peers(network).includes('peer');
+  assert.deepEqual([isOn('prod'), isOn('next')], [false, true]);
+  self.kill();
+});
+
 test('early events are bounded by number and time', () => {
   const { cluster, self } = bench();
   for (let i = 0; i < 300; i += 1) {
