@@ -18,8 +18,8 @@ export function bindingsAt(address: Address): string[] {
 }
 
 /**
- * Holds a marker socket (`local-processes.ts`) for each network that this node is on. The other processes on this host
- * can read them even while this one is paused.
+ * Holds a marker socket (`local-processes.ts`) for each network that this node is on or keeps. The other processes
+ * on this host can read them even while this one is paused.
  *
  * These markers prove less than those of a service's names. Two projects with different keys may each have a network of
  * the same name. So a process that shares only a network with us is waited for until it answers or rejects us, and its
@@ -54,7 +54,7 @@ export class NetworkMarkerSockets {
   }
 
   enter(network: string): void {
-    if (this.#binding === null || this.#held.size >= MAX_MARKERS) return;
+    if (this.#binding === null || this.#held.has(network) || this.#held.size >= MAX_MARKERS) return;
     const release = this.#markerSockets?.hold(markerOf(this.#binding, network), () => undefined);
     if (release !== undefined) this.#held.set(network, release);
   }

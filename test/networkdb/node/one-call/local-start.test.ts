@@ -70,6 +70,22 @@ test('a paused service delays no other in production, and they form one cluster 
   });
 });
 
+test('a service waits for a paused one that keeps its entries, and only while that does', async () => {
+  await play(async (world) => {
+    const keeper = await readyWorker(world, 'blog');
+    await (await readyWorker(world, 'shop')).db.stop();
+    keeper.process.pause(15_000);
+    const fresh = new Worker(world, 'shop');
+    await fresh.ready;
+    assert.equal(fresh.flagWhenReady, 'shop');
+    assertToldEarly(fresh, /WARN_JOINING.*7946, which .*keeps its entries/);
+    await world.sleep(5_000);
+    keeper.process.pause(15_000);
+    await fresh.db.close();
+    await assertPrompt(new Worker(world, 'shop'));
+  });
+});
+
 test('services that share a key are one cluster as soon as the call resolves', async () => {
   await play(async (world) => {
     await readyWorker(world, 'blog');
