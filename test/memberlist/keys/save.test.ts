@@ -306,6 +306,14 @@ test('a save that resolves to an HTTP error has failed', async () => {
       code: 'ERR_STORE_FAILED',
       message: /503; the old key stays/,
     });
+    for (const result of [
+      [new Response(), new Response(null, { status: 500 })],
+      { statusCode: 403 },
+      { ok: false },
+    ])
+      await assert.rejects(db.rotateKey({ revoke: true, save: () => result }), {
+        code: 'ERR_STORE_FAILED',
+      });
     assert.ok(await admits(world, OLD));
     await rotate(204);
   });
