@@ -247,6 +247,29 @@ for (const [end, afterMs] of [
   });
 }
 
+slow(
+  'a member with a revoked key is not ready beside the one that missed the revocation',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const keyed = { encryption: { keys: ['ab'.repeat(32)] } };
+      const first = await startReplica(world, 1, [], keyed);
+      for (const at of [2, 3]) await startReplica(world, at, [hostOf(1)], keyed);
+      await world.sleep(2_000);
+      world.partition([[hostOf(3)]]);
+      await first.db.rotateKey({ revoke: true, key: 'cd'.repeat(32) });
+      await world.sleep(20_000);
+      world.heal();
+      world.names.set('members', [1, 2, 3, 4].map(hostOf));
+      const fresh = await startReplica(world, 4, ['members'], { ...SHORT, ...keyed });
+      await world.sleep(3 * CACHE_MS);
+      assert.match(
+        reasonOf(fresh),
+        /smaller side of a partition, and the seed .* refuses this member/,
+      );
+    });
+  },
+);
+
 test('NETWORKDB_SILENT_SEEDS fills in the option, and a wrong value is refused by name', async (t) => {
   t.after(() => delete process.env['NETWORKDB_SILENT_SEEDS']);
   process.env['NETWORKDB_SILENT_SEEDS'] = 'Wait\r';
