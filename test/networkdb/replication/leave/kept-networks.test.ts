@@ -180,6 +180,47 @@ test('a network starts without the file of a member that has stopped and reached
   );
 });
 
+test('a joiner warns if the holder that it has waited for stops and reaches no heir', async () => {
+  await withTenant(
+    async (world, [holder, next], _, warnings) => {
+      world.partition([[holder]]);
+      await world.sleep(10_000);
+      const joined = next.db.joinNetwork('tenant');
+      await world.sleep(5_000);
+      world.heal();
+      await holder.db.stop();
+      assert.equal(policies(await joined).size, 0);
+      assert.deepEqual(warnings, ['WARN_JOINING', 'WARN_LASTING_LOST', 'WARN_READY_ALONE']);
+    },
+    [{}, {}],
+  );
+});
+
+test('a joiner warns if the keeper has crashed without a tables file', async () => {
+  await withTenant(async (world, [keeper, next], held, warnings) => {
+    held.leave();
+    keeper.crash();
+    await world.sleep(10_000);
+    assert.deepEqual([await ingressAt(next), warnings], [undefined, ['WARN_READY_ALONE']]);
+  });
+});
+
+for (const isHeir of [true, false]) {
+  slow(`${isHeir ? 'the heir' : 'a joiner'} warns if it starts from half a hand-over`, async () => {
+    await withTenant(async (world, [last, ...others], held, warnings) => {
+      for (let at = 0; at < 2_000; at += 1) policies(held).set(`${at}`, 'x'.repeat(500));
+      world.network.setBandwidth(last.host, 100_000);
+      last.db.stop().catch(() => undefined);
+      await world.until(() => others.some((it) => keptBy(it) > 0));
+      last.crash();
+      const next = others.find((it) => keptBy(it) > 0 === isHeir)!;
+      const { size } = policies(await next.db.joinNetwork('tenant'));
+      assert.ok(size > 0 && size < 2_000, `${size} entries`);
+      assert.ok(warnings.includes('WARN_READY_ALONE'));
+    });
+  });
+}
+
 test('a former member waits for a silent holder, although its file has an older copy', async () => {
   await withTenant(
     async (world, [former, holder], held) => {
