@@ -22,13 +22,15 @@ export interface TableCount {
   readonly isLasting: boolean | null;
 }
 
-type Line = Read<TableLine, 'network' | 'entries', 'table' | 'bytes' | 'isLasting'>;
+type Line = Read<TableLine, 'network' | 'entries', 'table' | 'bytes' | 'isLasting' | 'holder'>;
 
 interface Counts {
   /** In the order of networks and tables. */
   readonly rows: readonly TableCount[];
   /** By network: the members that have listed it. */
   readonly networks: ReadonlyMap<string, { readonly names: ReadonlySet<string> }>;
+  /** With `withKept`, by network without members: a failed member that held its lasting entries. */
+  readonly failedHolders: ReadonlyMap<string, string>;
   readonly failures: readonly string[];
 }
 
@@ -42,12 +44,17 @@ export async function countTables(
     string,
     { names: Set<string>; tables: Map<string, Map<string, Line>> }
   >();
+  const failedHolders = new Map<string, string>();
   const failures: string[] = [];
   await mapSome(members, WIDTH, async ({ name, via }) => {
     try {
       for (const line of (await collect(client.ask(via, { ask: 'tables', withKept }))).map(
         readLine,
       )) {
+        if (line.holder !== null) {
+          failedHolders.set(line.network, line.holder);
+          continue;
+        }
         const { names, tables } = networks.get(line.network) ?? {
           names: new Set<string>(),
           tables: new Map<string, Map<string, Line>>(),
@@ -77,7 +84,7 @@ export async function countTables(
       return { network, table, entries, bytes, members: names.size, missing, missingAt, isLasting };
     });
   });
-  return { rows, networks, failures };
+  return { rows, networks, failedHolders, failures };
 }
 
 function inOrder<T>(map: ReadonlyMap<string, T>): (readonly [string, T])[] {
@@ -90,5 +97,6 @@ const readLine = shape<Line>({
   entries: number,
   bytes: optional(number),
   isLasting: optional(flag),
+  holder: optional(text),
 });
 const WIDTH = 64;

@@ -195,6 +195,24 @@ slow(
   },
 );
 
+slow('export fails while only a failed member has a network, until that is forgotten', async () => {
+  const shop = await Shop.of(2);
+  for (const at of [1, 2]) {
+    const held = await shop.settle(shop.node(at).db.joinNetwork(`tenant-${at}`));
+    held.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
+    held.leave();
+  }
+  await shop.sleep(1_000);
+  await shop.settle(shop.node(2).db.close());
+  await shop.sleep(20_000);
+  const { exitCode, told } = await shop.run(['export']);
+  assert.match(told.join(), /may be incomplete: tenant-2: .* failed member d2/);
+  assert.deepEqual([exitCode, (await shop.run(['export', 'tenant-1'])).exitCode], [1, 0]);
+  await shop.run(['forget', 'd2']);
+  assert.equal((await shop.run(['export'])).exitCode, 0);
+  await shop.close();
+});
+
 slow(
   'doctor names a silent holder, and forget ends the wait of members that know it only by report',
   async () => {
