@@ -113,7 +113,7 @@ export abstract class Replication {
       whenShown: (member, run) => this.returning.whenShown(member, run),
       fullSize: (network) => this.quorumSize.sizeToReport(network),
       onHandOver: (network, ...handOver) => this.heardFromSender(network, ...handOver),
-      deposit: (network, event) => handleDeposit(this, network, event),
+      deposit: (...deposit) => handleDeposit(this, ...deposit),
       onLostCreate: (notice) => this.creators.told(notice),
       onComplete: (network, isOld) => {
         this.heardOfCompletion(network, isOld);

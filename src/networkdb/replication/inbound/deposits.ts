@@ -16,6 +16,7 @@ export function handleDeposit(
   { creators, leftNetworks, state }: HandlerParts,
   network: string,
   event: TableEventReader,
+  from: string,
 ): boolean {
   const { keyspace, table, key, owner, time, isDeleted, history } = event;
   if (!isLasting(keyspace) || networkOf(keyspace) !== network) return false;
@@ -25,7 +26,7 @@ export function handleDeposit(
   const needsRoom = !isDeleted && held?.isLive !== true;
   if (needsRoom && state.store.occupied >= DEPOSIT_SHARE * state.options.limits.maxEntries)
     return false;
-  leftNetworks.deposited(network);
+  leftNetworks.deposited(network, from);
   const [value, serial] = isDeleted ? ['', 0] : [event.value, event.serial];
   const version = { time, owner, isDeleted, value, history, serial };
   if (held !== undefined)

@@ -57,6 +57,8 @@ export class Keeping extends Departure {
   deletesUntil: number | null = null;
   /** Counts the deposits here, and the deletes that were repeated. A try that began before the latest one is worthless. */
   changes = 0;
+  /** The member that has made the latest deposit. */
+  depositor = '';
   /** Null until this node stops. Then the members that it need not ask, and the bystanders that it has asked. */
   #stop: { readonly skipped: readonly string[]; readonly asked: Set<string> } | null = null;
   readonly #bulkSync: Roads['bulkSync'];
@@ -95,6 +97,7 @@ export class Keeping extends Departure {
 
   async handTo(member: string, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
     const { changes, network, state } = this;
+    if (this.#awaitsRest()) return 'unknown';
     const outbox = this.router.outboxes.of(network, member);
     const copy = new FinalCopy(state, network);
     const isMember = state.attachments.isParticipant(network, member);
@@ -136,6 +139,14 @@ export class Keeping extends Departure {
     return new Promise((done) =>
       this.#bulkSync.request(member, [network], 'all', (error) => done(error === null)),
     );
+  }
+
+  /** Whether a deposit is still arriving. If it were passed on in parts, nobody could say that the copy is whole. */
+  #awaitsRest(): boolean {
+    const { attachments, nodes } = this.state;
+    if (this.isWhole || this.#stop !== null || !nodes.isActive(this.depositor)) return false;
+    const isHandingOver = attachments.peer(this.depositor, this.network)?.isHandingOver === true;
+    return isHandingOver || isDraining(this.state, this.depositor);
   }
 
   /** Whether the members run, but this node cannot reach them. A deposit is not passed on, or it could circle for good. */

@@ -221,6 +221,21 @@ for (const isHeir of [true, false]) {
   });
 }
 
+slow('a member that joins during a slow hand-over to an heir gets a whole copy', async () => {
+  await withTenant(async (world, [last, ...others], held, warnings) => {
+    for (let at = 0; at < 800; at += 1) policies(held).set(`${at}`, 'x'.repeat(1_000));
+    await world.sleep(2_000);
+    world.network.setBandwidth(last.host, 12_500);
+    const stopped = last.db.stop();
+    await world.sleep(15_000);
+    const next = others[1];
+    const joined = await next.db.joinNetwork('tenant', { existing: true, timeoutMs: 200_000 });
+    assert.equal(policies(joined).size, 801);
+    await stopped;
+    assert.ok(!warnings.includes('WARN_READY_ALONE'));
+  });
+});
+
 test('a former member waits for a silent holder, although its file has an older copy', async () => {
   await withTenant(
     async (world, [former, holder], held) => {
