@@ -23,7 +23,11 @@ test('a member that counted as failed during a first message hears of it on retu
     await world.until(() => c!.lost.some(({ from }) => from === 'n1') && a!.lost.length > 0, {
       withinMs: 120_000,
     });
-    assert.deepEqual([a!.lost, b!.lost], [[{ from: 'n1', to: 'n3', reason: 'gone' }], []]);
+    // n3 has counted the others as failed too, so each of them reports that it was away.
+    assert.deepEqual(
+      [a!.lost, b!.lost],
+      [[{ from: 'n1', to: 'n3', reason: 'gone' }, missed('n1', 'n1')], [missed('n2', 'n2')]],
+    );
   });
 });
 
