@@ -45,6 +45,24 @@ async function waitsAndGetsPolicy(world: World, { db }: SimNode, waitMs = 300_00
   assert.equal(await seen, 'deny');
 }
 
+test('a join waits for a silent holder that is newer than its answer from DNS', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const start = async (at: number): Promise<SimNode> => {
+      const hosts = Array.from({ length: at }, (_, n) => `10.0.1.${n + 1}`);
+      world.names.set('members', hosts);
+      const node = await world.spawn({ host: hosts.at(-1)!, join: at > 1 && ['members'] });
+      node.db.on('warning', () => undefined);
+      await node.db.joinNetwork('hosts');
+      return node;
+    };
+    const [, next, holder] = [await start(1), await start(2), await start(3)];
+    policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
+    await world.sleep(1_000);
+    world.partition([[holder]]);
+    await waitsAndGetsPolicy(world, next, 120_000);
+  });
+});
+
 test('a join waits for a silent member or keeper, and resolves with its entries', async () => {
   await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next));
   await withSilentHolder(
