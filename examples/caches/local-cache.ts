@@ -26,7 +26,6 @@ export function localCache<Value>(
   db.on('messagesLost', ({ to }) => {
     if (to === db.name) cache.clear();
   });
-  db.on('rejoin', () => cache.clear());
 
   const dropped = channel.watch();
   void (async () => {

@@ -56,7 +56,6 @@ function createBus(network: Network, prefix: string): BusDriver {
         ...(stops.get(name) ?? []),
         () => subscription.close(),
         node.onMessagesLost(({ to }) => to === node.name && clear()),
-        node.onRejoin(clear),
       ]);
       return Promise.resolve();
     },
