@@ -5,9 +5,11 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
+import { decodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
 import { slow } from '../support/slow.ts';
 import { fromHex, toHex } from './values.ts';
 import { WIRE_KINDS, wireKind } from './wire-kinds.ts';
+import type { GoldenEntry } from './wire-release.ts';
 import {
   goldenReleases,
   newestGolden,
@@ -16,6 +18,10 @@ import {
   valueOf,
 } from './wire-release.ts';
 
+/** The key messages in this file have formats that only members before 1.9 need. */
+const WITH_EARLY_KEYS = '1.8.0';
+const isAboutKeys = ({ kind }: GoldenEntry): boolean => ['keyMessage', 'keyBody'].includes(kind);
+
 for (const release of goldenReleases()) {
   test(`the bytes that ${release} sent decode to the original values`, () => {
     const { entries } = readGolden(release);
@@ -23,11 +29,25 @@ for (const release of goldenReleases()) {
     for (const entry of entries) {
       const { read } = wireKind(entry.kind);
       const value = valueOf(entry);
-      if (read === null) continue;
+      if (read === null || (release === WITH_EARLY_KEYS && isAboutKeys(entry))) continue;
       assert.deepEqual(read(fromHex(entry.hex), value), value, `${entry.kind} ${entry.hex}`);
     }
   });
 }
+
+test('key messages in the formats for members before 1.9 open, and are dropped', () => {
+  const bodies = readGolden(WITH_EARLY_KEYS)
+    .entries.filter(isAboutKeys)
+    .map((entry) => {
+      const bytes = fromHex(entry.hex);
+      if (entry.kind === 'keyBody') return bytes;
+      return (wireKind(entry.kind).read?.(bytes, valueOf(entry)) as { body: Uint8Array }).body;
+    });
+  assert.deepEqual(
+    bodies.map((body) => decodeKeyBody(body, [32])),
+    [null, null, null],
+  );
+});
 
 slow('today still encodes the bytes of the newest golden file, which has every sample', () => {
   const { entries } = newestGolden();
