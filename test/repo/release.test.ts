@@ -53,6 +53,7 @@ slow('a release needs the first section of the changelog, with a change in it', 
     return call(folder, 'checks.js', "changelogProblems('9.1.0')");
   };
   assert.equal(problems('## 9.1\n\n- A change.\n'), '');
+  assert.equal(problems('## 9.1 (2030-01-31)\n\n- A change.\n'), '');
   assert.match(problems('## 9.0\n\n- A change.\n'), /must begin with "## 9.1"/);
   assert.match(problems('## 9.1\n\n## 9.0\n\n- A change.\n'), /lists no change/);
 });
