@@ -22,7 +22,6 @@ function backend(recipe: string): string {
     import { joinCluster, json } from 'networkdb';
     import { listen } from 'networkdb/http';
     import { registry } from 'networkdb/registry';
-    import { Pool } from 'pg';
     ${recipe}
     const { db, network } = await joinCluster('shop', { bindAddress: process.env.HOST });
     registry(network, 'busy', json()).register({ url: (await listen(db, server)).url });`;

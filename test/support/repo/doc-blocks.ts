@@ -46,6 +46,29 @@ const SUBPATHS: Readonly<Record<string, string>> = {
   'networkdb/simulator': 'src/simulator/index',
 };
 
+/** What the blocks use of packages that this repository does not install. Their imports can then be shown. */
+const OTHER_PACKAGES = `
+  declare module 'pg' {
+    interface Client { query(text: string): Promise<{ rows: unknown[] }>; release(): void }
+    export class Pool {
+      constructor(options: object);
+      on(event: 'error', listener: (error: Error) => void): this;
+      connect(): Promise<Client>;
+      query: Client['query'];
+    }
+  }
+  declare module 'undici' { export { Pool } from 'undici-types' }
+  declare module 'croner' { export class Cron { constructor(pattern: string, run: () => unknown) } }
+  declare module 'node-cron' {
+    const cron: {
+      setRunCoordinator(coordinator: { shouldRun(key: string, ttlMs: number): Promise<boolean> }): void;
+      schedule(pattern: string, run: () => unknown, options: object): void;
+    };
+    export default cron;
+  }
+  declare module 'express-rate-limit' { export function rateLimit(options: object): unknown }
+`;
+
 const BLOCK = /(?:^<!-- given\n((?:(?!-->).*\n)*)-->\n+)?^```(\w+)([^\n]*)\n([\s\S]*?)^```$/gm;
 
 /** A block in any language, with the prose between it and the block before it. */
@@ -83,6 +106,8 @@ export function compileBlocks(blocks: readonly DocBlock[], folder: string): stri
   const virtual = new Map(
     blocks.map((block, at) => [posix.join(process.cwd(), folder, `block-${at}.ts`), block]),
   );
+  const others = { where: 'other packages', code: OTHER_PACKAGES, isRunnable: false };
+  virtual.set(posix.join(process.cwd(), folder, 'other-packages.d.ts'), others);
   const paths = Object.entries(SUBPATHS).map(([name, file]) => [name, [`./${file}.ts`]]);
   const options: ts.CompilerOptions = {
     target: ts.ScriptTarget.ES2023,
