@@ -25,13 +25,13 @@ test("an error response of any client fails a check, and a query's rows pass", (
   for (const result of [
     row,
     [{ ...row, ok: false, statusCode: 500 }],
-    [false],
+    [[false]],
     0,
     null,
     { db: { status: 'down' } },
   ])
     assert.equal(isFailure(result), false);
-  assert.ok([false, { ok: false }, { statusCode: 500 }].every(isFailure));
+  assert.ok([false, ['PONG', false], { ok: false }, { statusCode: 500 }].every(isFailure));
 });
 
 test('a response that nobody reads is released, and one that never ends is cut off', () =>
