@@ -195,6 +195,21 @@ slow(
   },
 );
 
+slow('import restores the networks that have members, and names the others', async () => {
+  const shop = await Shop.of(2);
+  const idle = await shop.settle(shop.node(1).db.joinNetwork('idle'));
+  idle.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
+  idle.leave();
+  shop.flags(1).set('checkout', true);
+  await shop.sleep(1_000);
+  const { output: input } = await shop.run(['export']);
+  shop.flags(1).delete('checkout');
+  const { exitCode, told } = await shop.run(['import', 'backup'], { input });
+  assert.deepEqual([exitCode, shop.flags(2).get('checkout')], [1, true]);
+  assert.match(told.join(), /left out the networks that no member is on \(idle\)/);
+  await shop.close();
+});
+
 slow('export fails while only a failed member has a network, until that is forgotten', async () => {
   const shop = await Shop.of(2);
   for (const at of [1, 2]) {
