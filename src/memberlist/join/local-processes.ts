@@ -81,17 +81,17 @@ export class LocalProcesses {
   /**
    * Whether a process may run in this host's range of ports that has never answered. Whatever its service, it may be a
    * replica of the member that asks. One that has answered and failed since is in the reports of failed members.
-   * A node that only serves as a seed reports nothing, or another project beside it would stop every first start.
+   * A node that only serves as a seed reports only a process with its label that has been on a network, or any program
+   * beside it would stop every first start.
    */
   get hasSilentReplica(): boolean {
     const { config, delegates, endpoints, local, networkMarkers, seeds } = this.#context;
-    if (delegates.service === undefined && !networkMarkers.isOnAny) return false;
+    const isOnlySeed = delegates.service === undefined && !networkMarkers.isOnAny;
     const isSilent = (port: number): boolean => {
       const address = { host: workersHost(config), port };
       if (!seeds.mayHideWorker(address) || seeds.hasOutdatedAnswer(address)) return false;
-      return (
-        port !== local.address.port && endpoints.find({ ...local.address, port }) === undefined
-      );
+      if (port === local.address.port || endpoints.find({ ...local.address, port })) return false;
+      return !isOnlySeed || networkMarkers.hasBeenOnAny(address) !== false;
     };
     return config.bindPorts !== null && portsOf(config.bindPorts).some(isSilent);
   }

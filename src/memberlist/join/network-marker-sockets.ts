@@ -48,13 +48,19 @@ export class NetworkMarkerSockets {
     if (bindPorts !== null || bindPort !== 0) this.#binding = bindingOf(bound);
   }
 
-  /** Whether this node shows some network. */
+  /** Whether this node has shown some network. */
   get isOnAny(): boolean {
     return this.#held.size > 0;
   }
 
+  /** Like `isOn`, for any network that the process has been on with this node's label. */
+  hasBeenOnAny(address: Address): boolean | null {
+    return this.isOn(address, this.#anyNetwork);
+  }
+
   enter(network: string): void {
-    if (this.#binding === null || this.#held.has(network) || this.#held.size >= MAX_MARKERS) return;
+    if (this.#held.size === 0 && network !== this.#anyNetwork) this.enter(this.#anyNetwork);
+    if (this.#binding === null || this.#held.has(network) || this.#held.size > MAX_MARKERS) return;
     const release = this.#markerSockets?.hold(markerOf(this.#binding, network), () => undefined);
     if (release !== undefined) this.#held.set(network, release);
   }
@@ -104,6 +110,11 @@ export class NetworkMarkerSockets {
   afterReads(done: () => void): boolean {
     if (this.#openReads > 0) this.#waiting.push(done);
     return this.#openReads > 0;
+  }
+
+  /** A name that stands for all networks under this node's label. No network's name ends with a zero byte. */
+  get #anyNetwork(): string {
+    return `${this.#context.config.label.join()}\0`;
   }
 
   get #markerSockets(): MarkerSockets | undefined {

@@ -357,11 +357,25 @@ test('a node from create() reports a frozen holder on its host too', async () =>
   });
 });
 
-// A limit of the design: the process may as well belong to another project.
-test('a node that is on no network hides a frozen process beside it', async () => {
+test('so does a node that is on no network', async () => {
   await simulate({ seed: 1 }, async (world) => {
-    (await start(world, 'billing', 1, [1])).process.pause(90_000);
+    const old = await start(world, 'billing', 1, [1]);
+    await old.network.ready();
+    old.rates.set('vat', '19');
+    old.process.pause(90_000);
     await world.spawn({ host: hostOf(1), join: false, config: OPTIONS });
+    assert.equal(await ratesOnceReady(await start(world, 'billing', 3, [1, 3])), '19');
+  });
+});
+
+test('a frozen process with another label beside such a node delays no first start', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const config = { ...OPTIONS, label: 'other' };
+    const other = await world.spawn({ host: hostOf(1), join: false, config });
+    await other.db.joinNetwork('billing');
+    other.pause(90_000);
+    await world.spawn({ host: hostOf(1), join: false, config: OPTIONS });
+    await world.sleep(1_000);
     await (await start(world, 'billing', 3, [1, 3])).network.ready({ timeoutMs: 2_000 });
   });
 });
