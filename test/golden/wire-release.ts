@@ -187,6 +187,17 @@ function addExtensions(add: Add): void {
     failed: [{ node: 'n2', host: '10.0.0.2', port: 7946, networks: ['prod'], keptSeconds: 600 }],
     stops: [{ node: 'n3', endedUpTo: date }],
   });
+  add('nodeEvent', { kind: 'leave', ...n1, hasHandedOver: true, unserved: ['n2'] });
+  add('nodeEvent', { kind: 'join', ...n1, missedLeave: 'n2' });
+  add('networkEvent', { kind: 'join', ...attachment, holdsLasting: true, file: 'own' });
+  add('networkEvent', { kind: 'leave', ...attachment, forgets: true });
+  const created = { createId: 2 ** 40, absentSince: date - 3 };
+  add('tableEvent', { ...write, value: utf8('v'), residualReapSeconds: 0, ...created });
+  const holder = { node: 'n2', host: '10.0.0.2', port: 7946, networks: [], keptSeconds: 600 };
+  add('joinLists', {
+    failed: [{ ...holder, held: ['prod'], saves: true, hasStopped: true }],
+    stops: [],
+  });
   const nodes = [{ ...PUSH_PULL_NODES[0], replacedStartId: Uint8Array.of(9, 8, 7, 6) }];
   add('streamMessage', { type: 'pushPull', join: true, nodes, userState: new Uint8Array(0) });
 }

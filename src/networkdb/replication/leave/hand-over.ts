@@ -20,7 +20,7 @@ import type { Transfer } from './transfer.ts';
  * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
  */
 
-type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'membership' | 'nodes' | 'store'>;
 
 interface Parts {
   readonly state: Context;
@@ -88,11 +88,12 @@ export async function handOver(
   let wasHeld = false;
   const finish = (): void => {
     const { hasCopy = false, isCopyOutdated = false } = attachments.own(network) ?? {};
-    for (const recipient of hasCopy ? candidates() : [])
-      if (confirmation.outcomes.has(recipient))
-        sayComplete(state, outboxes.of(network, recipient), isCopyOutdated);
+    const told = (hasCopy ? candidates() : [])
+      .filter((it) => confirmation.outcomes.has(it))
+      .map((it) => sayComplete(state, outboxes.of(network, it), isCopyOutdated));
     wasHeld = isHeld();
-    waiter.resolve(undefined);
+    confirmation.stop();
+    void Promise.all(told).then(() => waiter.resolve(undefined));
   };
   const confirmation: Confirmation = confirmations.create({
     network,
@@ -108,7 +109,7 @@ export async function handOver(
   const waiter = createWaiter(what, () => confirmation.stop());
   if (waiter.isOpen) confirmation.start();
   await waiter.promise.catch((error: unknown) => {
-    if (candidates().length > 0 || !(error instanceof TimeoutError)) throw error;
+    if ((!wasHeld && candidates().length > 0) || !(error instanceof TimeoutError)) throw error;
   });
   return wasHeld;
 }

@@ -36,15 +36,22 @@ export interface Roads {
   readonly bulkSync: Pick<BulkSync, 'request'>;
 }
 
-/** The members outside a network that could keep its entries, the best first. */
+/**
+ * The members outside a network that could keep its entries, the best first. On a laptop, those of other projects are
+ * left out: the entries would end up in their tables files.
+ */
 export function bystandersOf(
-  state: Uses<'attachments' | 'localName' | 'nodes'>,
+  state: Uses<'attachments' | 'localName' | 'membership' | 'nodes'>,
   network: string,
 ): string[] {
-  const { attachments, localName, nodes } = state;
+  const { attachments, localName, membership, nodes } = state;
+  const isRelated = (member: string): boolean =>
+    !membership.readiness.isAmongStrangers() ||
+    attachments.networksOf(member).some((it) => attachments.own(it) !== undefined);
   const bystanders = nodes
     .names('active')
-    .filter((it) => runsRelease2(state, it) && !attachments.isParticipant(network, it));
+    .filter((it) => runsRelease2(state, it) && !attachments.isParticipant(network, it))
+    .filter(isRelated);
   // A draining member is probably about to stop.
   const rank = (member: string): number => Number(isDraining(state, member));
   return inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
@@ -105,9 +112,8 @@ export class Keeping extends Departure {
     const reply = await (isMember ? copy.handTo(outbox, goesOn) : copy.deposit(outbox, goesOn));
     if (reply !== 'holds') return reply;
     if (isMember && !(await this.#searchForDeleted(member))) return 'unknown';
-    if (this.changes !== changes) return 'unknown';
-    if (this.isWhole) sayComplete(state, outbox, this.isOld);
-    return reply;
+    if (this.changes === changes && this.isWhole) await sayComplete(state, outbox, this.isOld);
+    return this.changes === changes ? reply : 'unknown';
   }
 
   /** Takes a lasting write that a member has sent. If this node has deleted it, the member gets a new tombstone. */

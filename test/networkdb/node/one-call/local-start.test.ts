@@ -86,6 +86,20 @@ test('a service waits for a paused one that keeps its entries, and only while th
   });
 });
 
+test('without a key, a project gives its entries to no other, and so starts empty again', async () => {
+  await play(async (world) => {
+    const keyless = { key: null, options: { allowUnencrypted: true } };
+    const other = await readyWorker(world, 'blog', keyless);
+    const shop = await readyWorker(world, 'shop', keyless);
+    await world.until(() => shop.db.peers('blog').length === 1);
+    await shop.db.stop();
+    assert.match(shop.log, /WARN_LASTING_LOST/);
+    const fresh = new Worker(world, 'shop', keyless);
+    await assertPrompt(fresh);
+    assert.deepEqual([fresh.flagWhenReady, fresh.log, other.log], [undefined, '', '']);
+  });
+});
+
 test('services that share a key are one cluster as soon as the call resolves', async () => {
   await play(async (world) => {
     await readyWorker(world, 'blog');

@@ -77,12 +77,21 @@ test('a member asks only a few joining members for their tables, but always a re
   assert.deepEqual(tablesObstacle({ ...evidence, sources: ['b'] })?.sources, ['b']);
 });
 
+const HOLDER = {
+  name: 'holder',
+  address: { host: '10.0.0.1', port: 7946 },
+  saves: false,
+  hasStopped: false,
+  failure: {},
+  expiresAt: 0,
+};
+
 test('each doubt about the seeds hides those that come after it', () => {
   const lastToFirst: [Partial<SeedsEvidence>, string, number | undefined, RegExp][] = [
     [{ blockers: blockersOf('lone') }, 'seeds', 4_000, /^lone/],
     [{ blockers: blockersOf('lone', 'stale', 'minority') }, 'seeds', 40_000, /^stale/],
     [{ blockers: blockersOf('stale', 'closed') }, 'seeds', 120_000, /^closed/],
-    [{ silentHolders: ['holder'] }, 'seeds', undefined, /holder/],
+    [{ silentHolders: [HOLDER] }, 'seeds', undefined, /holder/],
     [{ blockers: blockersOf('closed', 'silent') }, 'seeds', Infinity, /^silent/],
     [{ needsCopy: true }, 'seeds', undefined, /^existingNetworks says .*, and silent/],
     [{ blockers: blockersOf('silent', 'rejected') }, 'refused', undefined, /^rejected/],

@@ -63,6 +63,23 @@ test('a join waits for a silent holder that is newer than its answer from DNS', 
   });
 });
 
+slow('a join waits for the file of a holder that DNS has dropped', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const hosts = ['10.0.1.1', '10.0.1.2'] as const;
+    world.names.set('members', [...hosts]);
+    const config = { tables: { file: '/tables' } };
+    const next = await world.spawn({ host: hosts[0], join: false });
+    const holder = await world.spawn({ host: hosts[1], join: ['members'], config });
+    await next.db.on('warning', () => undefined).join(['members']);
+    await next.db.joinNetwork('hosts');
+    policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
+    await world.sleep(60_000);
+    world.partition([[holder]]);
+    world.names.set('members', [hosts[0]]);
+    await waitsAndGetsPolicy(world, next, 110_000);
+  });
+});
+
 test('a join waits for a silent member or keeper, and resolves with its entries', async () => {
   await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next));
   await withSilentHolder(
@@ -274,7 +291,7 @@ test('that wait ends two minutes after its port was found closed, with a warning
     const messages: string[] = [];
     db.on('warning', ({ code, message }) => code === 'WARN_READY_ALONE' && messages.push(message));
     await network.ready({ timeoutMs: 10_000 });
-    assert.match(messages.join(), /crashed member \(saver\)/);
+    assert.match(messages.join(), /has ended \(saver\)/);
   });
 });
 

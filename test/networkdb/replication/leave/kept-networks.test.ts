@@ -1,5 +1,6 @@
 // A network's lasting entries outlast its last member, until somebody forgets them.
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
 import type { Network, NetworkDBOptions } from '../../../../src/index.ts';
@@ -169,14 +170,64 @@ test('a stopping keeper passes over a member that falls silent after its first a
     });
 });
 
-test('a network starts without the file of a member that has stopped and reached no heir', async () => {
+/** Stops the first host while the second can hear its packets, but take nothing from it. */
+async function stopWithoutHeir(world: World, [last, next]: Hosts): Promise<void> {
+  await next.db.joinNetwork('hosts');
+  world.network.cut(last.host, next.host, 'both', 'streams');
+  await last.db.stop();
+  world.heal();
+}
+
+for (const isNew of [false, true]) {
+  test(`${isNew ? 'a later' : 'a'} member waits for the file of one that has stopped and reached no heir`, async () => {
+    await withTenant(
+      async (world, hosts) => {
+        await stopWithoutHeir(world, hosts);
+        const { db } = isNew ? await world.spawn({ join: [hosts[1].host] }) : hosts[1];
+        db.on('warning', () => undefined);
+        const joined = db.joinNetwork('tenant');
+        await world.sleep(60_000);
+        await world.restart(hosts[0], { join: [hosts[1].host] });
+        assert.equal(policies(await joined).get('ingress'), 'deny');
+      },
+      [WITH_FILE, {}],
+    );
+  });
+}
+
+for (const [config, waitMs] of [
+  [WITH_FILE, 120_000],
+  [{}, 0],
+] as const) {
+  test(`if that member stays away, a joiner warns after ${waitMs} ms`, async () => {
+    await withTenant(
+      async (world, hosts, _, warnings) => {
+        await stopWithoutHeir(world, hosts);
+        // Its machine goes too, so that no closed port shows its end.
+        world.partition([[hosts[0]]]);
+        const since = world.now;
+        await hosts[1].db.joinNetwork('tenant');
+        assert.ok(world.now - since >= waitMs && world.now - since < waitMs + 3_000);
+        assert.equal(warnings.at(-1), 'WARN_READY_ALONE');
+      },
+      [config, {}],
+    );
+  });
+}
+
+test('nobody waits for the file of a member that has reached an heir, not even after a removal', async () => {
   await withTenant(
-    async (world, [last, next]) => {
-      world.network.cut(last.host, next.host, 'both', 'streams');
+    async (world, [last, ...others], _, warnings) => {
       await last.db.stop();
-      assert.equal(await ingressAt(next), undefined);
+      for (const [at, { db }] of others.entries()) {
+        const network = await db.joinNetwork('tenant', { timeoutMs: 3_000 });
+        assert.equal(policies(network).delete('ingress'), at === 0);
+        network.leave({ forget: true });
+        await world.sleep(1_000);
+      }
+      assert.deepEqual(warnings, []);
     },
-    [WITH_FILE, {}],
+    [WITH_FILE, ...Array.from({ length: 7 }, () => ({}))],
   );
 });
 
@@ -223,7 +274,10 @@ for (const isHeir of [true, false]) {
 
 slow('a member that joins during a slow hand-over to an heir gets a whole copy', async () => {
   await withTenant(async (world, [last, ...others], held, warnings) => {
-    for (let at = 0; at < 800; at += 1) policies(held).set(`${at}`, 'x'.repeat(1_000));
+    // Values that do not compress leave a queue, behind which the notice of completion must wait.
+    const valueOf = (at: number): string =>
+      createHash('shake256', { outputLength: 750 }).update(`${at}`).digest('base64');
+    for (let at = 0; at < 800; at += 1) policies(held).set(`${at}`, valueOf(at));
     await world.sleep(2_000);
     world.network.setBandwidth(last.host, 12_500);
     const stopped = last.db.stop();
