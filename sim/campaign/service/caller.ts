@@ -99,5 +99,5 @@ export async function outcomeOf(call: Promise<unknown>): Promise<string | null> 
 
 /** Picks an item by any number. */
 export function nth<T>(items: readonly T[], at: number): T | undefined {
-  return items[at % Math.max(1, items.length)];
+  return items.at(at % Math.max(1, items.length));
 }

@@ -102,8 +102,7 @@ export class Gateway {
       if (fate === 'lost') throw fetchError('ECONNRESET', 'read');
       return fate === 'abandoned' ? 503 : 200;
     };
-    // A draw can be negative.
-    const method = nth(WRITE_METHODS, Math.abs(this.#turn)) as string;
+    const method = nth(WRITE_METHODS, this.#turn) as string;
     await request(this.#handles.http, backends, { method, hedgeMs: 2 * TRY_MS });
   }
 
