@@ -39,6 +39,8 @@ export interface DialRule {
 const DIALLED_BY_JOIN = 2;
 /** How many of the members that are seeds dial an unlisted one in each interval, on average. */
 const SEARCHERS = 4;
+/** How many of them ping it. A pod answers for a moment before all list it, and each that pings it then dials it too. */
+const PINGERS = 32;
 /** Workers take the low ports first. */
 const PINGED_PORTS = 4;
 /** A search pings about this many hosts at most, because half of the seeds are unlisted during a partition. */
@@ -106,10 +108,10 @@ export class UnlistedSeeds {
           const hasLeft = left.some(({ address }) => address.host === seed.host);
           const lot = randomFraction(ports.random);
           since.set(key, hasLeft ? now : (former.get(key) ?? now));
-          const isOurTurn = lot * (all.length - unlistedCount) < SEARCHERS;
+          const rank = lot * (all.length - unlistedCount);
           lots.set(key, {
-            isDialled: !hasLeft && (isOurTurn || decisive.has(seed.host)),
-            isPinged: lot * unlistedCount < PINGED_HOSTS,
+            isDialled: !hasLeft && (rank < SEARCHERS || decisive.has(seed.host)),
+            isPinged: rank < PINGERS && lot * unlistedCount < PINGED_HOSTS,
           });
         }
         return unlisted;

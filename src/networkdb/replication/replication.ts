@@ -106,6 +106,7 @@ export abstract class Replication {
       hasAnnounced: (network, member) => this.joinBarrier.hasAnnounced(network, member),
       onKnown: (member, missed) => this.memberKnown(member, missed),
     });
+    this.repairs.onAsked = (member, network) => this.unknown.compared(member, network);
     new WriteReceiver(state, this.router.outboxes, {
       apply: (event, source) => handleTableEvent(this, event, source),
       watermarks,

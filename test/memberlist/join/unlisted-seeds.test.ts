@@ -3,8 +3,10 @@ import { test } from 'node:test';
 
 import type { Pod } from '../../../sim/scale/service.ts';
 import { Service } from '../../../sim/scale/service.ts';
+import { UnlistedSeeds } from '../../../src/memberlist/join/unlisted-seeds.ts';
+import { SeededRandom } from '../../../src/runtime/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
-import { simulate } from '../../../src/simulator/index.ts';
+import { simulate, VirtualClock } from '../../../src/simulator/index.ts';
 import { LAST_RELEASE, hasRelease } from '../../../testkit/released.ts';
 import { programOf } from '../../../testkit/released-program.ts';
 import { slow } from '../../support/slow.ts';
@@ -46,6 +48,36 @@ test('a joiner that has found its cluster does not dial every port of an empty h
     await service.start(true, 0);
     assert.ok(dials() <= 2, `${dials()} dials`);
   });
+});
+
+test('no more members ping an unlisted seed among 640 than among 40', () => {
+  for (const members of [40, 640]) {
+    const hosts = Array.from({ length: members }, (_, at) => `10.0.${at >> 8}.${at & 255}`);
+    const [seeds, starting] = [hosts.map((host) => ({ host, port: 7946 })), '10.9.0.1'];
+    const records = seeds.map((address) => ({ address, state: 'alive' }));
+    const seed = { host: starting, port: 7946 };
+    let pings = 0;
+    const context = {
+      absent: { names: () => [] },
+      config: { encryption: { keys: ['key'] }, bindPorts: null, probe: { timeoutMs: 500 } },
+      endpoints: { find: () => undefined },
+      local: { address: seeds[0] },
+      pinger: { check: () => (pings += 1) },
+      ports: {
+        clock: new VirtualClock(),
+        random: new SeededRandom(1),
+        transport: { interfaceAddresses: () => [] },
+      },
+      seeds: { hosts: () => [...seeds, seed] },
+      table: { all: () => records, memberCount: () => members },
+    };
+    // A tenth of the members search, each with a lot of its own.
+    for (let searches = 0; searches < members / 10; searches += 1) {
+      const { choose, isWanted } = new UnlistedSeeds(context as never, () => {}).forSearch();
+      for (const to of choose([seed])) isWanted(to, to);
+    }
+    assert.ok(pings >= 1 && pings <= 8, `${pings} pings among ${members}`);
+  }
 });
 
 for (const [where, bindPort, getsPackets, withinMs] of [

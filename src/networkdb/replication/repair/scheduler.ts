@@ -6,6 +6,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Checksum } from '../../store/checksums.ts';
 import { encodeChecksum } from '../../store/checksums.ts';
+import { networkOf } from '../../store/keyspaces.ts';
 import type { LinkWatermarks } from '../spread/outboxes/link-watermarks.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import { comparedNetworks, comparingOn } from '../../replica/peers/sharing.ts';
@@ -101,6 +102,8 @@ export class RepairScheduler {
   readonly client: ComparisonClient;
   readonly server: ComparisonServer;
   readonly checksums: PeerChecksums;
+  /** Called with the networks that a peer asks to compare. */
+  onAsked: (peer: string, network: string) => void = () => undefined;
   readonly #state: Context;
   readonly #bulkSync: BulkSync;
   readonly #watermarks: LinkWatermarks;
@@ -268,8 +271,9 @@ export class RepairScheduler {
     // flight, and might withhold them from the members that we invite next.
     if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
       this.#raiseStableTime(Number(message.settled));
-    if (isAnswer) this.client.answered(message);
-    else if (message.wantsMemory === true) this.server.shareVectors(message, route);
+    if (isAnswer) return this.client.answered(message);
+    for (const { name } of keyspaces) this.onAsked(node, networkOf(name));
+    if (message.wantsMemory === true) this.server.shareVectors(message, route);
     else if (keyspaces.length > 0) this.server.answer(message, route, this.#stableTime);
     else this.#invited(node, Number(message.settled) > 0);
   }

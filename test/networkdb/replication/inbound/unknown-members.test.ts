@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { UnknownMembers } from '../../../../src/networkdb/replication/inbound/unknown-members.ts';
+import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { BareNode, recipientsOf } from '../bare-node.ts';
 
 /** The named members are newly listed. No push/pull ends until the test ends it. */
@@ -76,13 +77,15 @@ test('a silent member is asked less and less often, and not after this node has 
 });
 
 test('in a large cluster, a ready node waits longer for a process that has just started', () => {
-  const firstQuestionAt = (members: number, isReady: boolean, ageMs = 0): number | undefined => {
+  const firstQuestionAt = (members: number, isReady: boolean, ageMs = 0): number => {
     const { node, unknown } = start();
     node.add(Array.from({ length: members - 2 }, (_, at) => `m${at}`));
     if (!isReady) node.state.attachments.setReadyAt(node.state.attachments.own('prod')!, null);
     node.list('a', { startedAt: node.clock.wallTime() - ageMs });
     unknown.listed('a', 'new');
-    return node.run(2_100)[0]?.at;
+    const at = node.run(2_100)[0]?.at ?? NaN;
+    // Among 300 members, the turns take less than 100 ms.
+    return at - (at % 100);
   };
   assert.deepEqual(
     [10, 100, 300].map((members) => firstQuestionAt(members, true)),
@@ -90,6 +93,35 @@ test('in a large cluster, a ready node waits longer for a process that has just 
   );
   assert.equal(firstQuestionAt(100, false), 200);
   assert.equal(firstQuestionAt(100, true, 60_000), 200, 'a member of another cluster, in a merge');
+});
+
+test('a newcomer gets no more questions at once among 1,600 members than among 100', () => {
+  for (const members of [100, 1_600]) {
+    const node = new BareNode();
+    const names = Array.from({ length: members }, (_, at) => `api-${at}`);
+    node.add(names);
+    node.list('a');
+    const hooks = { whenMerged: () => {}, hasAnnounced: () => false, onKnown: () => {} };
+    for (const localName of names) {
+      const unknown = new UnknownMembers({ ...node.state, localName }, hooks);
+      unknown.listed('a', 'new');
+    }
+    const counts = new Map<number, number>();
+    for (const { at } of node.run(490)) counts.set(at, (counts.get(at) ?? 0) + 1);
+    const most = Math.max(...counts.values());
+    assert.ok(most >= 1 && most <= 96, `${most} questions at once among ${members}`);
+  }
+});
+
+test('a member that a joiner has compared tables with need not ask it', () => {
+  // A joiner announces its join to 128 members at most. An engine alone announces it to none.
+  const cluster = new FakeCluster();
+  const others = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
+  const questions = (): number =>
+    others.reduce((sum, it) => sum + it.engine.state.counters.get('tables.attachments.asked'), 0);
+  const before = questions();
+  cluster.startOn('prod', ['joiner']);
+  assert.equal(questions() - before, 1, 'only the member that has sent the copy asks');
 });
 
 test('a waiting caller brings the first question forward, but causes no further ones', () => {
