@@ -30,7 +30,8 @@ Memory and time grow with the square of the size. Above 1,600 members, raise --m
       .map((members) => numberOf({ members }, 'members', 0, { min: 2, max: 10_000 }));
     const options = {
       event,
-      idleMs: 30_000,
+      restMs: 30_000,
+      idleMs: 6_000,
       replaced: numberOf(values, 'replace', 20, { min: 1, max: Math.min(...sizes) }),
       instanceEvery: numberOf(values, 'instance-every', 1, { min: 1, max: 10_000 }),
       seed: numberOf(values, 'seed', 1, { min: 0, max: 1_000_000 }),
@@ -45,8 +46,7 @@ Memory and time grow with the square of the size. Above 1,600 members, raise --m
       });
       const times = event === 'deploy' ? replaced : 1;
       const each = [cost.packets, cost.bytes].map((sum) => sum / members / times);
-      const dials = [cost.dials, cost.allDials].map((sum) => sum / times);
-      const row = [members, ...dials, ...each, cost.knownMs, heapBytes / 2 ** 20];
+      const row = [members, cost.dials / times, ...each, cost.knownMs, heapBytes / 2 ** 20];
       rows.push(row.map(Math.round));
       if (sizes.length > 1) process.stderr.write(`${members} members are done\n`);
     }
@@ -59,7 +59,6 @@ Memory and time grow with the square of the size. Above 1,600 members, raise --m
 const COLUMNS = [
   'members',
   'connections of all',
-  'with idle ones',
   'packets of each',
   'bytes of each',
   'all know, ms',

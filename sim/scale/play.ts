@@ -13,15 +13,18 @@ export interface ScaleOptions {
   readonly instanceEvery: number;
   /** How many members a deploy replaces, a quarter of them at a time. */
   readonly replaced: number;
-  /** How long the idle traffic is measured. Periodic syncs come in waves, so a short time is inexact. */
+  /** How long the grown cluster rests. Its members' first periodic syncs come in a wave, which takes 30 s. */
+  readonly restMs: number;
+  /** How long the idle traffic is then measured. */
   readonly idleMs: number;
   readonly seed: number;
 }
 
-/** What an event cost all members, above what they send while idle. */
+/**
+ * What an event cost all members. Packets and bytes are above what they send while idle. Connections are all of that
+ * time, because those of an idle cluster come in waves, and so have no rate that could be subtracted.
+ */
 export interface EventCost extends Traffic {
-  /** All connections of that time, with those of the periodic syncs. */
-  readonly allDials: number;
   /** From the end of the event until every member's lists were right. */
   readonly knownMs: number;
 }
@@ -46,6 +49,7 @@ export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<Ev
     if (o.event !== 'start') {
       await service.grow(o.members, isInstance);
       await service.untilAllKnow();
+      await world.sleep(o.restMs);
       await untilCalm(service);
     }
     const idle = await trafficOf(service, () => world.sleep(o.idleMs));
@@ -85,8 +89,7 @@ export async function playScale(o: ScaleOptions, atEnd?: () => void): Promise<Ev
     const above = (unit: keyof Traffic): number =>
       Math.round(all[unit] - (idle[unit] * (world.now - beganAt)) / o.idleMs);
     for (const { process } of service.pods) process.crash();
-    const cost = { dials: above('dials'), packets: above('packets'), bytes: above('bytes') };
-    return { ...cost, allDials: all.dials, knownMs };
+    return { dials: all.dials, packets: above('packets'), bytes: above('bytes'), knownMs };
   });
   return value;
 }

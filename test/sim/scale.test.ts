@@ -14,6 +14,7 @@ async function costOf(event: ScaleOptions['event'], members: number): Promise<Ev
     members,
     instanceEvery: 1,
     replaced: REPLACED,
+    restMs: 0,
     idleMs: 5_000,
     seed: 1,
   });
