@@ -45,7 +45,7 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
   {
     name: 'a backend keeps no connections open',
     file: 'networkdb/node/kept-connections.js',
-    find: 'return membersFor(localName, able, WATCHERS);',
+    find: 'return chosen;',
     replace: 'return [];',
     noticedBy: 36,
   },
@@ -95,7 +95,7 @@ export const REGISTRY_BREAKAGES: readonly Breakage[] = [
     find: 'const followed = this.#follow(member);',
     replace:
       'const real = this.#follow(member), followed = real && { __proto__: real, hasClosedPort: false, ping: undefined };',
-    noticedBy: 83,
+    noticedBy: 'add-ons/registry/fail-open',
   },
   // unheard
   {
