@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
+import { LANE } from '../../../../src/codec/index.ts';
 import type { Network, NetworkDBOptions } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
+import { Links } from '../../../../src/networkdb/links/links.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import { MemoryFiles } from '../../../../src/simulator/files.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
@@ -67,6 +69,28 @@ test('members that leave together each keep the entries, and the next one gets t
     for (const network of [held, other]) network.leave();
     const keys = [...policies(await next.db.joinNetwork('tenant')).keys()];
     assert.deepEqual([keys, warnings], [['egress', 'quota'], []]);
+  });
+});
+
+test('a keeper asks again if the joiner has given their link up with its answer unsent', async (t) => {
+  await withTenant(async (world, [keeper, next], held) => {
+    const stuck = new Set<Links>();
+    const { send } = Links.prototype;
+    const sending = t.mock.method(
+      Links.prototype,
+      'send',
+      function (this: Links, ...args: Parameters<Links['send']>) {
+        return args[1].kind === LANE.confirmations ? stuck.add(this) : send.apply(this, args);
+      },
+    );
+    held.leave();
+    const joined = next.db.joinNetwork('tenant', { timeoutMs: 30_000 });
+    // The question has been acknowledged by then, so the keeper has no reason of its own to dial.
+    await world.sleep(2_000);
+    sending.mock.restore();
+    assert.equal(stuck.size, 1);
+    for (const links of stuck) links.memberGone(keeper.name, false);
+    assert.equal(policies(await joined).get('ingress'), 'deny');
   });
 });
 

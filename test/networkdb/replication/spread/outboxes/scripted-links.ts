@@ -87,6 +87,10 @@ export class ScriptedLinks {
     return this.#heardAt.get(member) ?? -Infinity;
   }
 
+  queuedBytes(member: string): number {
+    return Number(this.mute.has(member));
+  }
+
   memberStallMs(): number {
     return 0;
   }
