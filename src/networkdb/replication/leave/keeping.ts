@@ -93,7 +93,7 @@ export class Keeping extends Departure {
     if (this.deletesUntil !== null) return members;
     if (this.#stop === null)
       return this.#needsDetour(members)
-        ? bystandersOf(this.state, this.network).slice(0, MAX_BYSTANDERS)
+        ? [...members, ...bystandersOf(this.state, this.network).slice(0, MAX_BYSTANDERS)]
         : members;
     const { asked, skipped } = this.#stop;
     const bystanders = bystandersOf(this.state, this.network).filter(

@@ -94,6 +94,20 @@ test('a keeper asks again if the joiner has given their link up with its answer 
   });
 });
 
+test('a keeper without bystanders serves a joiner that it could not reach at first', async () => {
+  await withTenant(
+    async (world, [keeper, next], held) => {
+      held.leave();
+      world.cut(keeper, next, 'both', 'streams');
+      const joined = next.db.joinNetwork('tenant', { timeoutMs: 60_000 });
+      await world.sleep(15_000);
+      world.heal();
+      assert.equal(policies(await joined).get('ingress'), 'deny');
+    },
+    [{}, {}],
+  );
+});
+
 for (const leaves of [true, false]) {
   test(`a ${leaves ? 'keeper' : 'last member'} that stops hands the entries to a member outside the network`, async () => {
     await withTenant(async (world, [first, second, third], held, warnings) => {
