@@ -195,7 +195,7 @@ function addExtensions(add: Add): void {
   add('tableEvent', { ...write, value: utf8('v'), residualReapSeconds: 0, ...created });
   const holder = { node: 'n2', host: '10.0.0.2', port: 7946, networks: [], keptSeconds: 600 };
   add('joinLists', {
-    failed: [{ ...holder, held: ['prod'], saves: true, hasStopped: true }],
+    failed: [{ ...holder, held: ['prod'], saves: true, hasEnded: true }],
     stops: [],
   });
   const nodes = [{ ...PUSH_PULL_NODES[0], replacedStartId: Uint8Array.of(9, 8, 7, 6) }];

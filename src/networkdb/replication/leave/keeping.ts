@@ -89,15 +89,18 @@ export class Keeping extends Departure {
 
   recipients(): string[] {
     const members = this.members();
-    // A bystander would not keep tombstones alone.
-    if (this.deletesUntil !== null) return members;
+    // Tombstones alone are worth a bystander only at a stop, and if a failed member may have what they delete.
+    const isWorthIt =
+      this.#stop !== null && this.state.replica.failureReports.holders(this.network).length > 0;
+    if (this.deletesUntil !== null && !isWorthIt) return members;
     if (this.#stop === null)
       return this.#needsDetour(members)
         ? [...members, ...bystandersOf(this.state, this.network).slice(0, MAX_BYSTANDERS)]
         : members;
     const { asked, skipped } = this.#stop;
+    const refusals = [...asked].filter((it) => this.search.hasRefused(it)).length;
     const bystanders = bystandersOf(this.state, this.network).filter(
-      (it) => asked.size < MAX_BYSTANDERS || asked.has(it),
+      (it) => refusals < MAX_BYSTANDERS || asked.has(it),
     );
     return [...members, ...bystanders].filter((it) => !skipped.includes(it));
   }

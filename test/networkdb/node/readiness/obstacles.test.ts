@@ -81,7 +81,7 @@ const HOLDER = {
   name: 'holder',
   address: { host: '10.0.0.1', port: 7946 },
   saves: false,
-  hasStopped: false,
+  hasEnded: false,
   failure: {},
   expiresAt: 0,
 };

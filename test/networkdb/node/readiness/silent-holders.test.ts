@@ -63,22 +63,27 @@ test('a join waits for a silent holder that is newer than its answer from DNS', 
   });
 });
 
-slow('a join waits for the file of a holder that DNS has dropped', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const hosts = ['10.0.1.1', '10.0.1.2'] as const;
-    world.names.set('members', [...hosts]);
-    const config = { tables: { file: '/tables' } };
-    const next = await world.spawn({ host: hosts[0], join: false });
-    const holder = await world.spawn({ host: hosts[1], join: ['members'], config });
-    await next.db.on('warning', () => undefined).join(['members']);
-    await next.db.joinNetwork('hosts');
-    policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
-    await world.sleep(60_000);
-    world.partition([[holder]]);
-    world.names.set('members', [hosts[0]]);
-    await waitsAndGetsPolicy(world, next, 110_000);
+for (const [what, config, silentMs] of [
+  ['the file of a holder', { tables: { file: '/tables' } }, 200_000],
+  ['a holder that has just failed, and', {}, 0],
+] as const) {
+  slow(`a join waits for ${what} that DNS has dropped`, async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const hosts = ['10.0.1.1', '10.0.1.2'] as const;
+      world.names.set('members', [...hosts]);
+      const next = await world.spawn({ host: hosts[0], join: false });
+      const holder = await world.spawn({ host: hosts[1], join: ['members'], config });
+      await next.db.on('warning', () => undefined).join(['members']);
+      await next.db.joinNetwork('hosts');
+      policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
+      await world.sleep(60_000);
+      world.partition([[holder]]);
+      world.names.set('members', [hosts[0]]);
+      await world.sleep(silentMs);
+      await waitsAndGetsPolicy(world, next, 110_000);
+    });
   });
-});
+}
 
 test('a join waits for a silent member or keeper, and resolves with its entries', async () => {
   await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next));

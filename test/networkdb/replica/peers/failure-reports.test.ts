@@ -13,6 +13,7 @@ import {
 import { NetworkStates } from '../../../../src/networkdb/network-states.ts';
 import { Attachments } from '../../../../src/networkdb/replica/peers/attachments.ts';
 import { FailureReports } from '../../../../src/networkdb/replica/peers/failure-reports.ts';
+import { LONE_MEMBER } from '../../../../src/networkdb/replica/peers/lone-member.ts';
 import { NodeTable } from '../../../../src/networkdb/replica/peers/nodes.ts';
 import { ReaperClock } from '../../../../src/networkdb/store/clocks.ts';
 
@@ -30,7 +31,8 @@ function create(): { reports: FailureReports; countdown: ReaperClock } {
     nodes: new NodeTable(),
     countdown: new ReaperClock(),
   };
-  return { reports: new FailureReports(state), countdown: state.countdown };
+  const services = { localName: 'local', membership: LONE_MEMBER };
+  return { reports: new FailureReports(state, services), countdown: state.countdown };
 }
 
 function read(runs: readonly Uint8Array[]): FailedMemberEntry[] {

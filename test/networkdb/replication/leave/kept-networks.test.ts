@@ -253,6 +253,105 @@ for (const [config, waitMs] of [
   });
 }
 
+test('a join waits for that file although a member that was full has some of the entries', async () => {
+  await withTenant(
+    async (world, [last, full], held) => {
+      for (let at = 0; at < 30; at += 1) policies(held).set(`${at}`, 'v');
+      await last.db.stop();
+      const { db } = await world.spawn({ join: [full.host] });
+      const joined = db.on('warning', () => undefined).joinNetwork('tenant');
+      const size = joined.then((network) => policies(network).size);
+      await world.sleep(5_000);
+      await world.restart(last, { join: [full.host] });
+      assert.equal(await size, 31);
+    },
+    [WITH_FILE, { limits: { maxEntries: 20 } }],
+  );
+});
+
+for (const isJoiner of [false, true]) {
+  test(`${isJoiner ? 'a stranger at' : 'beside a stranger at'} the address of a crashed holder, a join waits for its file`, async () => {
+    await withTenant(
+      async (world, [holder, next]) => {
+        holder.crash();
+        await world.sleep(10_000);
+        const stranger = await world.spawn({ host: holder.host, join: [next.host] });
+        const { db } = isJoiner ? stranger : next;
+        const network = await db.on('warning', () => undefined).joinNetwork('tenant', AT_ONCE);
+        await world.sleep(115_000);
+        assert.equal(network.standing, 'joining');
+        await network.ready({ timeoutMs: 10_000 });
+      },
+      [WITH_FILE, {}],
+    );
+  });
+}
+
+test('a successor with that file and a new name ends the wait at once', async () => {
+  await withTenant(
+    async (world, [holder, next], _, warnings) => {
+      holder.crash();
+      await world.sleep(10_000);
+      await world.restart(holder, { name: 'successor', join: [next.host] });
+      assert.deepEqual([await ingressAt(next), warnings], ['deny', []]);
+    },
+    [WITH_FILE, {}],
+  );
+});
+
+for (const [pausedMs, ingress] of [
+  [60_000, 'allow'],
+  [600_000, 'deny'],
+] as const) {
+  test(`a member with an old file serves ${ingress} beside a holder that is frozen for ${pausedMs} ms`, async () => {
+    await withTenant(
+      async (world, [former, holder, third]) => {
+        await former.db.stop();
+        policies(await holder.db.joinNetwork('tenant')).set('ingress', 'allow');
+        await third.db.joinNetwork('hosts');
+        await world.sleep(2_000);
+        holder.pause(pausedMs);
+        await world.sleep(15_000);
+        const { db } = await world.restart(former, { join: [third.host] });
+        const codes: string[] = [];
+        await db.on('warning', ({ code }) => codes.push(code)).joinNetwork('hosts');
+        const network = await db.joinNetwork('tenant', { timeoutMs: 125_000 });
+        assert.equal(policies(network).get('ingress'), ingress);
+        assert.equal(codes.includes('WARN_READY_ALONE'), ingress === 'deny');
+      },
+      [WITH_FILE, {}, {}],
+    );
+  });
+}
+
+test('a stopping keeper finds the one member that answers among many that are frozen', async () => {
+  await withTenant(
+    async (_world, [last, ...others], _, warnings) => {
+      for (const other of others.slice(0, -1)) other.pause(15_000);
+      await last.db.stop();
+      assert.deepEqual([keptBy(others.at(-1)!), warnings], [1, []]);
+    },
+    Array.from({ length: 9 }, () => ({})),
+  );
+});
+
+test('the deletes that a silent member lacks outlast the stop of their keeper', async () => {
+  await withTenant(async (world, [silent, remover, next], held, warnings) => {
+    const network = await remover.db.joinNetwork('tenant');
+    await world.sleep(1_000);
+    world.partition([[silent]]);
+    await world.sleep(15_000);
+    policies(network).delete('ingress');
+    network.leave({ forget: true });
+    await remover.db.stop();
+    await world.sleep(60_000);
+    assert.equal(await ingressAt(next), undefined);
+    world.heal();
+    await world.until(() => policies(held).size === 0, { withinMs: 60_000 });
+    assert.ok(!warnings.includes('WARN_LASTING_LOST'));
+  });
+});
+
 test('nobody waits for the file of a member that has reached an heir, not even after a removal', async () => {
   await withTenant(
     async (world, [last, ...others], _, warnings) => {
