@@ -78,7 +78,7 @@ export class LastWrites extends Departure {
         this.#joins.delete(member);
       return goesOn(ack) && this.recipients().includes(member);
     });
-    if (reply === 'holds' && this.isWhole) sayComplete(this.state, outbox, this.isOld);
+    if (reply === 'holds' && this.isWhole) await sayComplete(this.state, outbox, this.isOld);
     return reply;
   }
 
