@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { json } from '../../../src/index.ts';
+import { json, type Schema } from '../../../src/index.ts';
 import { withUnknownFields } from '../../../src/networkdb/replica/values/unknown-fields.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 
@@ -181,24 +181,64 @@ test('a field that the schema checks is not kept, even if its result leaves it o
   });
 });
 
-test('an instance of a class keeps the fields that are not in its JSON', () => {
-  class Private {
-    readonly #flag: Fields;
-    constructor(flag: Fields) {
-      this.#flag = flag;
-    }
-    toJSON(): Fields {
-      return { on: this.#flag['on'], text: this.#flag['note'] };
-    }
+/** A Standard Schema that reads only `on` and `note`, takes any `note`, and then converts the value. */
+const libraryAs = (convert: (flag: Fields) => unknown) => ({
+  '~standard': {
+    validate: (value: unknown) => ({
+      value: convert({ on: (value as Fields)['on'], note: (value as Fields)['note'] }),
+    }),
+  },
+});
+
+/** Shows `on`, and hides the rest of the value. */
+class Guarded {
+  readonly on: unknown;
+  readonly #flag: Fields;
+  constructor(flag: Fields) {
+    this.on = flag['on'];
+    this.#flag = flag;
   }
-  for (const schema of [
-    flagAs((flag) => new Private(flag)),
-    flagAs((flag) => Object.assign(Object.create({}) as object, flag)),
-  ])
-    assert.deepEqual(storedAfter(schema, { on: true, note: 'trial', percent: 5 }, { on: false }), {
-      on: false,
-      percent: 5,
-    });
+  note(): unknown {
+    return this.#flag['note'];
+  }
+}
+const HIDING = [
+  (flag: Fields) => new Guarded(flag),
+  (flag: Fields) => ({ on: flag['on'], all: new Map([['flag', new Guarded(flag)]]) }),
+  (flag: Fields) => ({ on: flag['on'], isTrial: () => flag['note'] === 'trial' }),
+];
+
+/** What each schema leaves of a value with a `note` and a `percent`, when it writes one with neither. */
+async function overwrittenBy(schemas: readonly Schema<unknown>[]): Promise<unknown[]> {
+  const results: unknown[] = [];
+  await simulate({ nodes: 1 }, async (world) => {
+    const network = await world.node('n1').db.joinNetwork('n');
+    const plain = network.table('flags', json(), { lifetime: 'network' });
+    for (const schema of schemas) {
+      plain.set('k', { on: true, note: 'trial', percent: 5 });
+      network.table('flags', json(schema), { lifetime: 'network' }).set('k', { on: false });
+      results.push(plain.get('k'));
+    }
+  });
+  return results;
+}
+
+test('a function that returns an instance or a closure keeps no field, because it may read any', async () => {
+  const schemas = HIDING.map((convert) => (value: unknown) => convert(value as Fields));
+  assert.deepEqual(
+    await overwrittenBy(schemas),
+    HIDING.map(() => ({ on: false })),
+  );
+  assert.deepEqual(await overwrittenBy([flagAs(({ on }) => ({ on, since: new Date(0) }))]), [
+    { on: false, note: 'trial', percent: 5 },
+  ]);
+});
+
+test("a library's schema that returns an instance or a closure keeps the fields that it has not read", async () => {
+  assert.deepEqual(
+    await overwrittenBy(HIDING.map(libraryAs)),
+    HIDING.map(() => ({ on: false, percent: 5 })),
+  );
 });
 
 test('a reader that refuses the kept fields gets what was written', async () => {
