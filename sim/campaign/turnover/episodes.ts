@@ -11,6 +11,8 @@ const GAPS_MS = [0, 0, 300, 1_000, 3_000, 10_000];
 
 /** For how long a replacement that starts first runs beside the old replica. */
 const OVERLAPS_MS = [0, 500, 2_000];
+/** With its start. Beside an older newcomer, the kill of a young replica looks like a scale-up and a crash. */
+const MAX_OVERLAP_MS = 2_900;
 
 /** For how long after a deploy the manual allows a loss to go unreported. */
 const SURGE_MS = 120_000;
@@ -79,8 +81,11 @@ async function replace(
   const startsFirst = key % 2 === 0;
   if (how !== 'stop') crew.count(`turnover: kills ${startsFirst ? 'after' : 'before'} the start`);
   if (startsFirst) {
+    const endsBy = crew.world.now + MAX_OVERLAP_MS;
     await crew.start();
-    await crew.world.sleep(nth(OVERLAPS_MS, other) ?? 0);
+    await crew.world.sleep(
+      Math.max(0, Math.min(nth(OVERLAPS_MS, other) ?? 0, endsBy - crew.world.now)),
+    );
     await crew.end(old, how);
   } else {
     await crew.end(old, how);

@@ -28,8 +28,8 @@ export class MembershipChecker implements Checker {
   readonly #views = new Map<string, Map<string, MemberFact>>();
   /** The highest incarnation issued under each watched name. */
   readonly #issued = new Map<string, number>();
-  /** Incarnations at which processes of the name have left. */
-  readonly #left = new Map<string, Set<number>>();
+  /** The highest incarnation at which a process of the name has left. */
+  readonly #left = new Map<string, number>();
   /** Names used by unwatched processes, whose incarnations are unknown. */
   readonly #guests = new Set<string>();
 
@@ -107,8 +107,7 @@ export class MembershipChecker implements Checker {
       this.#fail(fact, 'a process never lowers or repeats its incarnation', held);
     }
     this.#issued.set(node, Math.max(incarnation, this.#issued.get(node) ?? 0));
-    if (state === 'left')
-      this.#left.set(node, (this.#left.get(node) ?? new Set()).add(incarnation));
+    if (state === 'left') this.#left.set(node, Math.max(incarnation, this.#left.get(node) ?? 0));
   }
 
   #checkClaim(fact: MemberFact, held: MemberFact | undefined): void {
@@ -117,12 +116,9 @@ export class MembershipChecker implements Checker {
     if (issued !== undefined && incarnation > issued) {
       this.#fail(fact, `only ${node} raises its incarnation, and it has issued up to ${issued}`);
     }
-    if (
-      issued !== undefined &&
-      state === 'left' &&
-      this.#left.get(node)?.has(incarnation) !== true
-    ) {
-      this.#fail(fact, `${node} has not left with incarnation ${incarnation}`);
+    // A member that hears of a leave from the tables layer alone records it with the last incarnation that it knows.
+    if (issued !== undefined && state === 'left' && incarnation > (this.#left.get(node) ?? -1)) {
+      this.#fail(fact, `${node} has not left with incarnation ${incarnation} or later`);
     }
     if (held === undefined) {
       if (state !== 'alive') this.#fail(fact, 'only alive claims are accepted for an unknown node');

@@ -72,6 +72,9 @@ test('an unannounced leave is detected', () => {
   assertRefused(make, /has not left/, both, holds('a', 'b', 'left', 1));
   const left = [...both, own('b', 1, 'left'), holds('a', 'b', 'left', 1)];
   feed(make(), left);
+  feed(make(), [...both, own('b', 2), own('b', 2, 'left'), holds('a', 'b', 'left', 1)]);
+  const rejoined = [...left, own('b', 2), holds('a', 'b', 'alive', 2)];
+  assertRefused(make, /has not left/, rejoined, holds('a', 'b', 'left', 2));
 });
 
 test('an accepted accusation against an unknown node is detected', () => {
