@@ -13,7 +13,7 @@ import { sayComplete } from './completion.ts';
 import type { DepartureContext } from './departure.ts';
 import { Departure } from './departure.ts';
 import type { Reply } from './final-copy.ts';
-import { FinalCopy, lastingChecksum } from './final-copy.ts';
+import { FinalCopy, lastingChecksum, lastingGroups } from './final-copy.ts';
 
 /*
  * No leaver knows that it is the last member, so each keeps the lasting entries, hidden, until a member has confirmed
@@ -163,6 +163,13 @@ export class Keeping extends Departure {
     const isOutOfReach = (member: string): boolean =>
       !this.isReachable(member) && !isSuspectedHere(this.state.membership, member);
     return this.since !== 'deposit' && members.length > 0 && members.every(isOutOfReach);
+  }
+
+  protected answersForOthers(member: string): boolean {
+    const { network, state } = this;
+    return lastingGroups(state, network).some(
+      ({ owner }) => owner !== member && owner !== state.localName,
+    );
   }
 
   protected checksum(): Uint8Array {

@@ -94,6 +94,10 @@ export class LastWrites extends Departure {
     if (this.isSavedElsewhere) this.end();
   }
 
+  protected answersForOthers(): boolean {
+    return false;
+  }
+
   protected checksum(): Uint8Array {
     return this.#copy.checksum;
   }

@@ -143,6 +143,45 @@ for (const [end, isFlushed] of [
   });
 }
 
+/** Runs a test with three members, of which the first has a file, and the flushed write of the second. */
+async function besideSaver(
+  run: (world: World, saver: Member, keeper: Member, writer: Member) => Promise<void>,
+): Promise<void> {
+  await simulate({ seed: 1 }, async (world) => {
+    const saver = await memberOf(await world.spawn(WITH_FILE));
+    const keeper = await memberOf(await world.spawn());
+    const writer = await memberOf(await world.spawn());
+    keeper.lasting.set('checkout', 'off');
+    await keeper.network.flush();
+    await run(world, saver, keeper, writer);
+  });
+}
+
+test("a keeper warns of a third member's write that the file lacks, although the file has its own", async () => {
+  await besideSaver(async (world, saver, keeper, writer) => {
+    world.partition([[saver.node], [keeper.node, writer.node]]);
+    writer.lasting.set('order', 'paid');
+    writer.network.leave();
+    await world.sleep(500);
+    keeper.network.leave();
+    world.heal();
+    for (const { node } of [saver, writer, keeper]) await node.db.stop();
+    assert.deepEqual(losses(keeper, writer), LOST);
+  });
+});
+
+test('a keeper warns of a write that was deposited with it after the member with the file had gone', async () => {
+  for (const afterMs of [0.5, 1, 1.5, 2, 2.5, 3])
+    await besideSaver(async (world, saver, keeper, writer) => {
+      for (const { network } of [keeper, saver]) network.leave();
+      await world.sleep(afterMs);
+      writer.lasting.set('order', 'paid');
+      writer.network.leave();
+      for (const { node } of [saver, writer, keeper]) await node.db.stop();
+      assert.ok(losses(keeper, writer).length > 0, `after ${afterMs} ms`);
+    });
+});
+
 test('a stop after a leave warns if the member with the file has gone without its last write', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const saver = await memberOf(await world.spawn(WITH_FILE));
