@@ -4,7 +4,9 @@ import type { HandlerParts } from './handlers.ts';
 import { isPlausible, problemOf } from './handlers.ts';
 
 /** Deposits may fill this share of `limits.maxEntries`. The rest stays free for the networks that this node is on. */
-const DEPOSIT_SHARE = 0.9;
+const ENTRIES_SHARE = 0.9;
+/** The same for `limits.maxBytes`, which is fitted to those networks, and at which the program's own writes fail. */
+const BYTES_SHARE = 0.5;
 
 /**
  * Stores a lasting entry that a stopping member deposits here, hidden like those from a tables file
@@ -24,8 +26,11 @@ export function handleDeposit(
   if (!isPlausible(state, state.tableClock, time, owner)) return false;
   const held = state.store.get(keyspace, table, key);
   const needsRoom = !isDeleted && held?.isLive !== true;
-  if (needsRoom && state.store.occupied >= DEPOSIT_SHARE * state.options.limits.maxEntries)
-    return false;
+  const { maxBytes, maxEntries } = state.options.limits;
+  const isFull =
+    state.store.occupied >= ENTRIES_SHARE * maxEntries ||
+    state.store.bytes.live + event.valueBytes > BYTES_SHARE * (maxBytes ?? Infinity);
+  if (needsRoom && isFull) return false;
   leftNetworks.deposited(network, from);
   const [value, serial] = isDeleted ? ['', 0] : [event.value, event.serial];
   const version = { time, owner, isDeleted, value, history, serial };

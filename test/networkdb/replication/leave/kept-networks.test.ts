@@ -162,6 +162,20 @@ test('a stopping keeper passes over members that are frozen or nearly full', asy
   );
 });
 
+test("the entries of a stopping member leave half of a bystander's `maxBytes` to its own writes", async () => {
+  await withTenant(
+    async (_, [keeper, bystander], held, warnings) => {
+      for (let at = 0; at < 19; at += 1) policies(held).set(`${at}`, 'x'.repeat(1_000));
+      await keeper.db.stop();
+      assert.ok(warnings.includes('WARN_LASTING_LOST'));
+      const own = policies(await bystander.db.joinNetwork('other'));
+      own.set('large', 'x'.repeat(9_900));
+      assert.equal(own.size, 1);
+    },
+    [{}, { limits: { maxBytes: 20_000 } }],
+  );
+});
+
 test('a cluster that stops as a whole warns of kept entries, and nobody dials all the others', async () => {
   const configs = Array.from({ length: 12 }, () => ({}));
   await withTenant(async (world, hosts, held, warnings) => {
