@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { Replica as Supervised } from '../../../../sim/campaign/rollouts/replica.ts';
 import { metricsText } from '../../../../src/tools/diagnostics/metrics.ts';
 import { always, every } from '../../../../src/coordination/discovery/index.ts';
 import type { NetworkDBOptions, Seeds } from '../../../../src/index.ts';
-import { NetworkDB } from '../../../../src/index.ts';
+import { joinCluster, NetworkDB } from '../../../../src/index.ts';
 import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
@@ -410,6 +411,31 @@ test('a function that lags, and lists nobody or only this member, is asked again
     });
   }
 });
+
+slow(
+  'the timeout of an earlier contact does not pass for that of a search which is under way',
+  async () => {
+    // About now, the repeated join overlaps a search of the hosts' ports.
+    for (let healsMs = 165_000; healsMs < 190_000; healsMs += 5_000)
+      await simulate({ seed: 1 }, async (world) => {
+        const start = (at: number, seeds: string[]) =>
+          new Supervised(world, hostOf(at), joinCluster, {
+            seeds,
+            encryption: { keys: ['11'.repeat(32)] },
+            bindPorts: { from: 7946, to: 7948 },
+          });
+        const old = start(1, [hostOf(1)]);
+        await world.until(() => old.joined !== null);
+        old.settings.set('vat', '19');
+        const fresh = start(2, [hostOf(1), hostOf(2)]);
+        world.partition([[hostOf(1)]]);
+        await world.sleep(healsMs - world.now);
+        world.heal();
+        await world.until(() => fresh.joined !== null);
+        assert.deepEqual(fresh.keysWhenReady, ['vat'], `healed after ${healsMs} ms`);
+      });
+  },
+);
 
 test('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
