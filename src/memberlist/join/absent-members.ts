@@ -42,8 +42,7 @@ export class AbsentMembers {
       const [address, goneAt] = [{ host, port }, ports.clock.now()];
       const { listedAt = goneAt, startId = NO_BYTES } = table.get(name) ?? {};
       const lastSign = state === 'left' ? goneAt : endpoints.heardAt(address);
-      const latest = Math.max(lastSign, listedAt + TOGETHER_MS, goneAt - DETECTION_MS);
-      const heardAt = Math.min(latest, goneAt);
+      const heardAt = Math.min(Math.max(lastSign, listedAt, goneAt - DETECTION_MS), goneAt);
       this.#runs.push({ name, address, startId, listedAt, heardAt, goneAt });
       if (this.#runs.length > MAX_RUNS) this.#runs.shift();
     };
@@ -140,7 +139,8 @@ export class AbsentMembers {
     for (let first = open.at(-1); first !== undefined; first = open.at(-1)) {
       const { goneAt: failedAt } = first;
       const group = open.filter(({ heardAt }) => heardAt <= failedAt);
-      const silentAt = Math.max(...group.map(({ heardAt }) => heardAt));
+      const cameAt = Math.min(...group.map(({ listedAt }) => listedAt + TOGETHER_MS), failedAt);
+      const silentAt = Math.max(...group.map(({ heardAt }) => heardAt), cameAt);
       const outlived = this.#runs.filter(
         (run) => run.goneAt > silentAt && (run.heardAt > failedAt || liveIds.has(run.name)),
       );

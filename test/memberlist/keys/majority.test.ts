@@ -47,6 +47,41 @@ test('neither the smaller side nor one of two halves can revoke, and nothing cha
     });
 });
 
+test('a caller that is cut off after all have the new key does not revoke the old one alone', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const caller = world.node('n1');
+    const before = ringOf(caller);
+    const call = revoke(caller);
+    while (ringOf(caller).startsWith(before)) await world.sleep(0.05);
+    world.partition([['n1']]);
+    await assert.rejects(call, BLOCKED);
+    assert.equal(caller.db.keyring.list().length, 2);
+    await heal(world);
+    await world.sleep(NOTICED_MS);
+    assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
+  });
+});
+
+test('a short timeout on the smaller side names the lack of a majority', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    await cutOff(world, 'n1');
+    const call = world.node('n1').db.rotateKey({ revoke: true, key: NEW, timeoutMs: 2_000 });
+    await assert.rejects(call, { code: 'ERR_TIMEOUT', message: /no majority/ });
+  });
+});
+
+test('a member that joins just before a partition makes no witnesses of the newcomers after it', async () => {
+  await simulate({ nodes: 4, config }, async (world) => {
+    await world.sleep(10_000);
+    await world.spawn();
+    await world.sleep(100);
+    const side = [world.node('n1'), world.node('n2')];
+    for (let count = 0; count < 4; count += 1) await spawnBeside(world, side);
+    await world.sleep(NOTICED_MS);
+    await assert.rejects(revoke(world.node('n1')), BLOCKED);
+  });
+});
+
 slow('members that a scale-up has just added do not count as replacements', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     await world.sleep(120_000);
