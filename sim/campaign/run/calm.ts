@@ -19,6 +19,8 @@ export interface Recovery {
 const NO_DRAWS = { node: 0, other: 0, key: 0 };
 const POLL_MS = 250;
 const DUE_TASKS_MS = 5_000;
+/** A member that DNS does not list waits 40 s before it starts a network, however soon the others agree. */
+const UNLISTED_MS = 45_000;
 /** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
 const SETTLE_MS = 120_000;
 
@@ -46,21 +48,29 @@ export async function recover(fleet: Fleet): Promise<Recovery> {
     await world.sleep(POLL_MS);
   }
   await world.converge({ withinMs: Math.max(0, boundMs - (world.now - start)) });
-  if (!fleet.isSettled) throw new Error('a call of join(), joinNetwork() or leave() has not ended');
   const calmMs = world.now - start;
+  const awaitsDns = (): boolean =>
+    joiningReasons(fleet).some((it) => it.includes('DNS does not list this member'));
+  while (!fleet.isSettled && awaitsDns() && world.now - start < UNLISTED_MS)
+    await world.sleep(POLL_MS);
+  if (!fleet.isSettled) throw new Error('a call of join(), joinNetwork() or leave() has not ended');
   world.note(`converged after ${calmMs.toFixed(0)} ms`);
   world.network.refusesLinks = false;
   return { calmMs, calmShare: safeMs > 0 ? calmMs / safeMs : 0 };
 }
 
-/** A join waits without a limit for a holder whose machine has vanished, so the operator must step in. */
-function endWaitsForHolders(fleet: Fleet): void {
-  const reasons = fleet.instances
+function joiningReasons(fleet: Fleet): string[] {
+  return fleet.instances
     .map(({ node }) => node.db)
     .filter((db) => db.node.isOpen)
     .filter((db) => db.networks().some((name) => db.network(name)?.standing === 'joining'))
-    .flatMap((db) => Object.values(db.stats().tables.networks).map((it) => it.joiningReason));
-  fleet.switchOn((name) => reasons.some((it) => it?.includes(`networkdb forget ${name},`)));
+    .flatMap((db) => Object.values(db.stats().tables.networks).map((it) => it.joiningReason ?? ''));
+}
+
+/** A join waits without a limit for a holder whose machine has vanished, so the operator must step in. */
+function endWaitsForHolders(fleet: Fleet): void {
+  const reasons = joiningReasons(fleet);
+  fleet.switchOn((name) => reasons.some((it) => it.includes(`networkdb forget ${name},`)));
 }
 
 /** Reads everything until the history keeps every promise. @throws BreachError if waiting cannot help, or did not */
