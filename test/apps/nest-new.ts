@@ -28,6 +28,8 @@ export async function nestNew(t: TestContext, tarball: string): Promise<void> {
     NETWORKDB_TABLES_FILE: join(shop, '.tables'),
   };
   const npm = (...args: string[]) => app.run([...KEYLESS, 'npm', ...args], env, 'shop');
+  // The template's linter never runs here, and a new release of one of its two packages can make the install fail.
+  await npm('pkg', 'delete', 'devDependencies.oxlint', 'devDependencies.oxlint-tsgolint');
   await npm('install', '--ignore-scripts', tarball, ...packages, 'graphql-subscriptions');
   for (const [code, path] of page.matchAll(/^\/\/ (src\/\S+)\n[^]*?(?=^```)/gm))
     writeFileSync(join(shop, path!), code);

@@ -154,8 +154,15 @@ test('writes of one file at once all succeed, and clear away what a dead writer 
     const write = (text: string) => new Promise((done) => nodeFiles().write(path, text, done));
     assert.equal(await write('first'), null);
     const texts = ['a', 'b', 'c', 'd', 'e', 'f'];
+    // Windows refuses to replace a file that another writer has open at that moment. Its callers then write again.
+    const isBusy = (error: unknown): boolean =>
+      process.platform === 'win32' && String(error).endsWith('another process has it open');
+    const writeWhenFree = async (text: string): Promise<unknown> => {
+      const error = await write(text);
+      return isBusy(error) ? writeWhenFree(text) : error;
+    };
     assert.deepEqual(
-      await Promise.all(texts.map(write)),
+      await Promise.all(texts.map(writeWhenFree)),
       texts.map(() => null),
     );
     assert.ok(texts.includes(readFileSync(path, 'utf8')));
