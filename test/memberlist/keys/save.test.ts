@@ -533,6 +533,28 @@ slow(
   },
 );
 
+slow(
+  "a call that fails keeps the old key in the store, also if only a peer's file has brought its new one",
+  async () => {
+    await simulate({ ...options, nodes: 0 }, async (world) => {
+      const files = new MemoryFiles();
+      files.set('/keys', OLD);
+      const patient = { suspicion: { mult: 30 } };
+      const { db } = await world.spawn({ config: patient });
+      await world.spawn({ files, config: { ...patient, encryption: { keyFile: '/keys' } } });
+      const slowest = await world.spawn({ config: patient });
+      let stored = [OLD];
+      const save = (keys: string[]): void => files.set('/keys', (stored = keys).join());
+      slowest.pause(20_000);
+      const call = db.rotateKey({ revoke: true, key: NEW, save });
+      await world.sleep(6_000);
+      files.set('/keys', [OLD, OTHER].join());
+      await assert.rejects(call, { code: 'ERR_ROTATION_BLOCKED' });
+      assert.deepEqual(stored, [OLD, NEW]);
+    });
+  },
+);
+
 test('a rotation goes on if replaceKeys() gets its first list meanwhile', async () => {
   await simulate(options, async (world) => {
     const { keyring } = world.node('n2').db;
