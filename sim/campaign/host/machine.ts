@@ -7,7 +7,7 @@ import { BrokenPromise } from '../run/episodic.ts';
 /*
  * The services of a shared host, and the promises about their starts:
  *
- *   prompt    a process is ready within seconds, unless one of its replicas is paused or refuses it
+ *   prompt    a process is ready within seconds, unless a replica or a keeper of its entries is paused, or refuses it
  *   tables    it is ready with the tables of its replicas, even if all of them were paused
  *   refused   it stays joining while its replicas refuse its key
  *   told      if it waits, a warning soon names a replica's address and the cure
@@ -59,7 +59,11 @@ export class Machine {
   /** Starts processes of a service together, and checks how they become ready. */
   async start(name: string, count = 1): Promise<void> {
     const replicas = this.replicasOf(name);
-    const paused = replicas.filter(({ process }) => process.isPaused);
+    const keeps = ({ db }: Worker): boolean =>
+      db.stats().tables.kept.largest.some(({ network }) => network === name);
+    const paused = this.workers.filter(
+      (it) => it.process.isPaused && (it.name === name || keeps(it)),
+    );
     const fresh = Array.from({ length: count }, () => this.#launch(name));
     for (const worker of fresh) {
       const afterMs = await worker.ready;
