@@ -50,7 +50,7 @@ jobs:
     timeout-minutes: 45
     # The steps install Debian's packages, and make network namespaces as root.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     strategy:
       fail-fast: false
@@ -64,7 +64,7 @@ jobs:
       - if: contains(fromJSON('["versions", "interop", "scenarios", "workflows"]'), matrix.step)
         uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           cache: false
       - if: matrix.step == 'workflows'
         run: |
@@ -90,5 +90,5 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: .ci/run kubernetes

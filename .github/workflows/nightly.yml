@@ -39,6 +39,6 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci
       - run: npm run sim -- campaign --seed "$((GITHUB_RUN_NUMBER * 10000))" --jobs 4 ${{ matrix.options }}

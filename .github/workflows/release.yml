@@ -30,7 +30,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: 24 # trusted publishing needs npm 11.5.1 or later
+          node-version: 26 # trusted publishing needs npm 11.5.1 or later
           registry-url: https://registry.npmjs.org
           package-manager-cache: false
       - run: npm ci
@@ -51,7 +51,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - id: pages
         uses: actions/configure-pages@v6
       - run: npm ci

@@ -1,6 +1,6 @@
 module benchmarks
 
-go 1.26.3
+go 1.27
 
 require (
 	github.com/armon/go-metrics v0.4.1

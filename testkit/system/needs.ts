@@ -94,7 +94,7 @@ function ofKernel(o: { what: string; command: string; uses: string; lacking: str
 export const NEEDS: Readonly<Record<string, Need>> = {
   go: {
     isMet: (host) => host.has('go'),
-    remedy: () => 'the program go is missing: install Go 1.26.8 or later (https://go.dev/dl)',
+    remedy: () => 'the program go is missing: install Go 1.27 or later (https://go.dev/dl)',
     debianPackage: 'golang-go',
   },
   root: {

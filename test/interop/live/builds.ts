@@ -98,7 +98,7 @@ function run(
 export async function goVersion(): Promise<string> {
   const { code, output } = await run('go', ['version'], process.env);
   if (code !== 0) {
-    throw new Missing('`go` is not on the path: install Go 1.26 or later (https://go.dev/dl)');
+    throw new Missing('`go` is not on the path: install Go 1.27 or later (https://go.dev/dl)');
   }
   return output.trim();
 }
