@@ -1,5 +1,6 @@
 // How long a member without anybody's tables waits for seeds that do not answer.
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
 import { Replica as Supervised } from '../../../../sim/campaign/rollouts/replica.ts';
@@ -436,6 +437,37 @@ slow(
       });
   },
 );
+
+slow('a crash loop does not make the healthy seeds count as silent', async () => {
+  await simulate({ seed: 1, network: { latencyMs: 20 } }, async (world) => {
+    const seeds = [1, 2, 3].map(hostOf);
+    const [first, , frozen] = await Promise.all(
+      [1, 2, 3].map((at) => startReplica(world, at, seeds)),
+    );
+    await world.sleep(5_000);
+    first!.settings.set('vat', '19');
+    frozen!.process.pause(600_000);
+    const crashLoop = async (): Promise<void> => {
+      for (let count = 0; ; count += 1) {
+        const { process } = await startReplica(world, 4, [hostOf(1)], {
+          nodeName: `loop-${count}`,
+        });
+        await world.sleep(100);
+        process.crash();
+        await world.sleep(300);
+      }
+    };
+    crashLoop().catch(() => undefined);
+    // So the newcomer needs longer to fetch the tables than the loop to fail again.
+    for (let at = 0; at < 200; at += 1)
+      first!.settings.set(`${at}`, createHash('sha512').update(`${at}`).digest('hex'));
+    await world.sleep(3_000);
+    for (const at of [1, 2]) world.network.setBandwidth(hostOf(at), 20_000);
+    const fresh = await startReplica(world, 5, seeds);
+    await fresh.network.ready({ timeoutMs: 15_000 });
+    assert.equal(fresh.settings.get('vat'), '19');
+  });
+});
 
 test('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
