@@ -67,10 +67,13 @@ function joiningReasons(fleet: Fleet): string[] {
     .flatMap((db) => Object.values(db.stats().tables.networks).map((it) => it.joiningReason ?? ''));
 }
 
-/** A join waits without a limit for a holder whose machine has vanished, so the operator must step in. */
+/** A join waits without a limit for a holder whose machine has vanished, or for most of its seeds, so the operator must step in. */
 function endWaitsForHolders(fleet: Fleet): void {
   const reasons = joiningReasons(fleet);
-  fleet.switchOn((name) => reasons.some((it) => it.includes(`networkdb forget ${name},`)));
+  const isOutnumbered = reasons.some((it) => it.includes('more seeds are silent'));
+  fleet.switchOn(
+    (name) => isOutnumbered || reasons.some((it) => it.includes(`networkdb forget ${name},`)),
+  );
 }
 
 /** Reads everything until the history keeps every promise. @throws BreachError if waiting cannot help, or did not */

@@ -168,7 +168,7 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   holder.service.read();
   await fleet.stop(holder, true);
   if (isByFile) for (const member of members.slice(0, 1)) install(member);
-  else replaceByHand(members, key);
+  else await replaceByHand(fleet, members, key);
   await world.sleep(FOLLOW_MS);
   replaceKeys(fleet, key);
   if (isByFile) fleet.record({ kind: 'keyExpected', key: keyFingerprint(key), why: 'file' });
@@ -176,10 +176,24 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
 }
 
 /** Steps 2 and 3 of a change by hand. The key is added again, because a rotation that has ended meanwhile removes it. */
-function replaceByHand(members: readonly Instance[], key: Uint8Array): void {
+async function replaceByHand(
+  fleet: Fleet,
+  members: readonly Instance[],
+  key: Uint8Array,
+): Promise<void> {
   for (const { node } of members) node.db.keyring.add(key);
   for (const { node } of members) node.db.keyring.use(key);
-  for (const { node } of members) node.db.keyring.replaceKeys([key], key);
+  for (const { node } of members) {
+    try {
+      node.db.keyring.replaceKeys([key], key);
+    } catch (error) {
+      if ((error as GossipError).code !== 'ERR_ROTATION_BLOCKED') throw error;
+      // Most machines have vanished. Once they are on again, their closed ports show that no member runs there.
+      fleet.switchOn(() => true);
+      await fleet.world.sleep(FOLLOW_MS);
+      node.db.keyring.replaceKeys([key], key);
+    }
+  }
 }
 
 /** Notes which keys admit a process from now on. */
