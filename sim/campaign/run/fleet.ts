@@ -288,6 +288,10 @@ export class Fleet {
     }
   }
 
+  get vanishedCount(): number {
+    return this.#vanished.size;
+  }
+
   /** Ends cuts and partitions. Vanished machines stay away. */
   heal(): void {
     this.world.heal();

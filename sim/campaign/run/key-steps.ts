@@ -102,6 +102,8 @@ export async function repeatRevocation(fleet: Fleet): Promise<void> {
     const [caller] = [...fleet.instances].sort((a, b) => sizeOf(b) - sizeOf(a));
     if (caller === undefined) return;
     if (tries === REVOCATION_TRIES) throw new Error('a revocation keeps failing without faults');
+    // The caller may not have heard yet that the failed one is aborted.
+    if (tries > 0) await fleet.world.sleep(RETRY_MS);
     await revoke(fleet, caller, fleet.failedRevocation);
   }
 }
@@ -151,6 +153,11 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings, keys } = fleet;
   if (!isCurrent(fleet)) return;
   const members = [...fleet.instances];
+  // A revocation needs a majority. The closed ports of a machine that is on again show that no member runs there.
+  if (2 * fleet.vanishedCount >= members.length && fleet.vanishedCount > 0) {
+    fleet.switchOn(() => true);
+    await world.sleep(FOLLOW_MS);
+  }
   const key = distribute(fleet);
   const isByFile = settings.hasKeyFile && step.key % 3 !== 0;
   fleet.count(isByFile ? 'keys replaced by file' : 'keys replaced by hand');
@@ -168,7 +175,7 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   holder.service.read();
   await fleet.stop(holder, true);
   if (isByFile) for (const member of members.slice(0, 1)) install(member);
-  else await replaceByHand(fleet, members, key);
+  else replaceByHand(members, key);
   await world.sleep(FOLLOW_MS);
   replaceKeys(fleet, key);
   if (isByFile) fleet.record({ kind: 'keyExpected', key: keyFingerprint(key), why: 'file' });
@@ -176,24 +183,10 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
 }
 
 /** Steps 2 and 3 of a change by hand. The key is added again, because a rotation that has ended meanwhile removes it. */
-async function replaceByHand(
-  fleet: Fleet,
-  members: readonly Instance[],
-  key: Uint8Array,
-): Promise<void> {
+function replaceByHand(members: readonly Instance[], key: Uint8Array): void {
   for (const { node } of members) node.db.keyring.add(key);
   for (const { node } of members) node.db.keyring.use(key);
-  for (const { node } of members) {
-    try {
-      node.db.keyring.replaceKeys([key], key);
-    } catch (error) {
-      if ((error as GossipError).code !== 'ERR_ROTATION_BLOCKED') throw error;
-      // Most machines have vanished. Once they are on again, their closed ports show that no member runs there.
-      fleet.switchOn(() => true);
-      await fleet.world.sleep(FOLLOW_MS);
-      node.db.keyring.replaceKeys([key], key);
-    }
-  }
+  for (const { node } of members) node.db.keyring.replaceKeys([key], key);
 }
 
 /** Notes which keys admit a process from now on. */
