@@ -103,9 +103,16 @@ export async function repeatRevocation(fleet: Fleet): Promise<void> {
     if (caller === undefined) return;
     if (tries === REVOCATION_TRIES) throw new Error('a revocation keeps failing without faults');
     // The caller may not have heard yet that the failed one is aborted.
-    if (tries > 0) await fleet.world.sleep(RETRY_MS);
+    if (tries > 0) await Promise.all([fleet.world.sleep(RETRY_MS), regainMajority(fleet)]);
     await revoke(fleet, caller, fleet.failedRevocation);
   }
+}
+
+/** A revocation needs a majority. The closed ports of a machine that is on again show that no member runs there. */
+async function regainMajority(fleet: Fleet): Promise<void> {
+  if (2 * fleet.vanishedCount < Math.max(1, fleet.instances.length)) return;
+  fleet.switchOn(() => true);
+  await fleet.world.sleep(FOLLOW_MS);
 }
 
 /** A process tries to join with a valid or a revoked key, a wrong date, or an outdated key file. */
@@ -153,11 +160,7 @@ export async function leak(fleet: Fleet, step: Step): Promise<void> {
   const { world, settings, keys } = fleet;
   if (!isCurrent(fleet)) return;
   const members = [...fleet.instances];
-  // A revocation needs a majority. The closed ports of a machine that is on again show that no member runs there.
-  if (2 * fleet.vanishedCount >= members.length && fleet.vanishedCount > 0) {
-    fleet.switchOn(() => true);
-    await world.sleep(FOLLOW_MS);
-  }
+  await regainMajority(fleet);
   const key = distribute(fleet);
   const isByFile = settings.hasKeyFile && step.key % 3 !== 0;
   fleet.count(isByFile ? 'keys replaced by file' : 'keys replaced by hand');
