@@ -469,6 +469,22 @@ slow('a crash loop does not make the healthy seeds count as silent', async () =>
   });
 });
 
+test('a start does not dial its own address once other seeds have answered', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    for (const at of [1, 2, 3]) await (await startReplica(world, at, [hostOf(1)])).network.ready();
+    world.names.set('members', [1, 2, 3, 4].map(hostOf));
+    const dialled = new Set<string>();
+    world.network.dropDial = (from, to) => (from === hostOf(4) && dialled.add(to.host), false);
+    const fresh = new Supervised(world, hostOf(4), joinCluster, {
+      seeds: ['members'],
+      allowUnencrypted: true,
+      bindPort: 7946,
+    });
+    await world.until(() => fresh.joined !== null);
+    assert.deepEqual([...dialled].sort(), [1, 2, 3].map(hostOf));
+  });
+});
+
 test('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], { bindPort: 9000 });
