@@ -41,7 +41,8 @@ export async function prepareBuild(shared: string, withRelease: boolean): Promis
   await shell(
     `mkdir -p usr/bin usr/lib root
     cp '${process.execPath}' usr/bin/node; cp -rL '${npm}' usr/lib/npm; ln -s ../lib/npm/bin/npm-cli.js usr/bin/npm
-    ldd usr/bin/node | grep -o '/[^ ]*' | xargs cp -L --parents -t .
+    ldd usr/bin/node | awk '$2 == "=>" { print $3 }' | xargs cp -L -t usr/lib
+    ldd usr/bin/node | awk '$1 ~ "^/" { print $1 }' | xargs cp -L --parents -t .
     printf '%s\\n' cache=/cache offline=true audit=false update-notifier=false 'registry=${registry}' > root/.npmrc`,
     root,
   );
