@@ -84,7 +84,10 @@ export async function image({ shared, step }: Stage): Promise<void> {
       docker build --network=none -t shop:1 '${projectIn(shared)}'
       printf 'FROM shop:1\\nLABEL version=2\\n' | docker build -t shop:2 -
       for name in database crashing; do docker build -t shop:$name $name; done
-      [ ! -d released ] || docker build --network=none -t ${RELEASED_IMAGE} '${releasedProjectIn(shared)}'
+      if [ -d released ]; then
+        docker tag ${base} "$(sed -n 's/^FROM //p' '${releasedProjectIn(shared)}/Dockerfile')"
+        docker build --network=none -t ${RELEASED_IMAGE} '${releasedProjectIn(shared)}'
+      fi
       docker save -o '${imagesIn(shared)}' pause:1 shop`,
       shared,
     );
