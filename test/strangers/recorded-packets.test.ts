@@ -8,7 +8,7 @@ import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordedTransport } from '../../testkit/peers/recorder.ts';
-import { loadRelease } from '../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../testkit/released.ts';
 import { toHexText } from '../codec/support.ts';
 import { needs } from '../support/releases.ts';
 import { slow } from '../support/slow.ts';
@@ -108,11 +108,11 @@ slow(
 );
 
 slow(
-  'a member of 1.9 sends nothing to a stranger that replays our pings',
-  needs('1.9'),
+  'a member of the last release sends nothing to a stranger that replays our pings',
+  needs(LAST_RELEASE),
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
-      '1.9',
+      LAST_RELEASE,
       'memberlist/index.js',
     );
     const cluster = new MemberCluster();

@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { KeyMessageCodec, keyMessageNonce, wireKeyLengths } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import { decodeKeyBody, encodeKeyBody, isKeyBody } from '../key-state/key-body.ts';
+import { decodeKeyBody, encodeKeyBody } from '../key-state/key-body.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
 import { answersRequest } from '../key-state/key-message.ts';
 import { includesKey, usableKeys } from '../key-state/state.ts';
@@ -44,18 +44,11 @@ export class KeyTransport {
     this.#codec = new KeyMessageCodec({ label: config.label, entropy });
   }
 
-  /**
-   * Opens a datagram with any key that we have. Returns null if it is invalid or a replay. The message is null if the datagram has
-   * another format: members of 1.9 repeat their requests and steps in an earlier one.
-   */
-  open(
-    datagram: Uint8Array,
-    from: Address,
-  ): (Envelope & { readonly message: KeyMessage | null }) | null {
+  /** Opens a datagram with any key that we have. Returns null if it is invalid or a replay. */
+  open(datagram: Uint8Array, from: Address): (Envelope & { readonly message: KeyMessage }) | null {
     const opened = this.#codec.open(datagram, openingKeys(this.#store.keys));
     if (opened === null) return null;
     const { body, key } = opened;
-    if (!isKeyBody(body)) return { key, message: null };
     const message = decodeKeyBody(body, wireKeyLengths(this.#context.config.wire));
     return message === null || this.#isReplay(datagram, message, key, from)
       ? null

@@ -14,7 +14,10 @@ import type { StatusHead } from './lines.ts';
 type Context = AskContext & KeysContext & MajorityContext & Uses<'ports' | 'table'>;
 
 /** What a member says about its keys, and about the members that may run behind a partition. */
-interface Report extends Pick<StatusHead, 'absent' | 'added' | 'admits' | 'isOutnumbered'> {
+interface Report
+  extends
+    Pick<StatusHead, 'added' | 'admits'>,
+    Partial<Pick<StatusHead, 'absent' | 'isOutnumbered'>> {
   /** The fingerprints of its keyring. */
   readonly ring: readonly string[];
 }
@@ -71,7 +74,7 @@ async function reportsOf(context: Context, members: readonly MemberRecord[]) {
     if (isLocal) return { ...reportOf(ours), ring: namesOf(ours.ring) };
     const lines = askMember(context, address, { ask: 'status' }, ANSWER_MS, { signal: undefined });
     for await (const head of lines) {
-      const { absent = [], added, admits, isOutnumbered = false, keys } = head as StatusHead;
+      const { absent, added, admits, isOutnumbered, keys } = head as StatusHead;
       // A malformed answer throws here.
       const ring = keys.map(({ fingerprint }) => fingerprint);
       const away = absent.slice(0, MAX_ABSENT).map(String);

@@ -45,10 +45,10 @@ export type StatusHead = Readonly<{
   revokedInFile: readonly string[];
   /** The keys in the member's key file that are not revoked. */
   validInFile: readonly string[];
-  /** The suspects, and the failed members that may still run. A revocation would shut them out. Members of 1.9 do not say. */
-  absent?: readonly string[];
-  /** Whether the member sees no majority for a revocation. Members of 1.9 do not say. */
-  isOutnumbered?: boolean;
+  /** The suspects, and the failed members that may still run. A revocation would shut them out. */
+  absent: readonly string[];
+  /** Whether the member sees no majority for a revocation. */
+  isOutnumbered: boolean;
 }>;
 
 /** In `status`: how much of a limit is used. */

@@ -5,6 +5,7 @@ import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { programOf } from '../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 
@@ -274,31 +275,35 @@ test('each task reports its runner, its outcome and the runs that nobody took', 
   });
 });
 
-slow('members of 1.9 and of today take over from each other', needs('1.9'), async () => {
-  const released = await programOf('1.9');
-  const handOvers = new Set<string>();
-  for (let seed = 1; seed <= 4; seed += 1) {
-    await simulate({ seed, nodes: 0 }, async (world) => {
-      const job = new Job(world);
-      const start = async (name: string, join: SimNode[]): Promise<void> => {
-        const isOld = name.startsWith('old');
-        world.createDb = isOld ? released.create : undefined;
-        const node = await world.spawn({ name, join });
-        await job.cron(node, isOld ? released.cronCoordinator : cronCoordinator);
-      };
-      for (const name of ['old-a', 'new-a', 'old-b', 'new-b', 'old-c', 'new-c']) {
-        await start(`${name}${seed}`, [...world.nodes]);
-      }
-      for (let round = 0; round < 5; round += 1) {
-        await world.sleep(2 * PERIOD_MS + 3_000);
-        if (round % 2 === 0) await job.runner.stop();
-        else job.runner.crash();
-      }
-      await world.sleep(2 * PERIOD_MS);
-      job.assertGaps(0.9, 1.1, `seed ${seed}`);
-      const kinds = job.starts.map(({ member }) => member.slice(0, 3));
-      for (const [at, kind] of kinds.slice(1).entries()) handOvers.add(`${kinds[at]} ${kind}`);
-    });
-  }
-  assert.equal(handOvers.size, 4);
-});
+slow(
+  'members of the last release and of today take over from each other',
+  needs(LAST_RELEASE),
+  async () => {
+    const released = await programOf(LAST_RELEASE);
+    const handOvers = new Set<string>();
+    for (let seed = 1; seed <= 4; seed += 1) {
+      await simulate({ seed, nodes: 0 }, async (world) => {
+        const job = new Job(world);
+        const start = async (name: string, join: SimNode[]): Promise<void> => {
+          const isOld = name.startsWith('old');
+          world.createDb = isOld ? released.create : undefined;
+          const node = await world.spawn({ name, join });
+          await job.cron(node, isOld ? released.cronCoordinator : cronCoordinator);
+        };
+        for (const name of ['old-a', 'new-a', 'old-b', 'new-b', 'old-c', 'new-c']) {
+          await start(`${name}${seed}`, [...world.nodes]);
+        }
+        for (let round = 0; round < 5; round += 1) {
+          await world.sleep(2 * PERIOD_MS + 3_000);
+          if (round % 2 === 0) await job.runner.stop();
+          else job.runner.crash();
+        }
+        await world.sleep(2 * PERIOD_MS);
+        job.assertGaps(0.9, 1.1, `seed ${seed}`);
+        const kinds = job.starts.map(({ member }) => member.slice(0, 3));
+        for (const [at, kind] of kinds.slice(1).entries()) handOvers.add(`${kinds[at]} ${kind}`);
+      });
+    }
+    assert.equal(handOvers.size, 4);
+  },
+);

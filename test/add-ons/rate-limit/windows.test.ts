@@ -1,11 +1,11 @@
-// Windows and the date: sleep, wrong clocks, sliding, and limiters of 1.9.
+// Windows and the date: sleep, wrong clocks, sliding, and limiters of the last release.
 import assert from 'node:assert/strict';
 
 import type * as RateLimit from '../../../src/add-ons/rate-limit/index.ts';
 import type { RateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 import { HOUR, limiterOn, limitersOf } from './limiters.ts';
@@ -93,24 +93,31 @@ slow("with sliding, a burst across a window's end passes once, also at a new mem
   });
 });
 
-slow('limiters of 1.9 share counts and windows with those of today', needs('1.9'), async () => {
-  const released = await loadRelease<typeof RateLimit>('1.9', 'add-ons/rate-limit/index.js');
-  for (const dateOffsetMs of [0, WRONG_MS, -WRONG_MS]) {
-    await simulate({ seed: 5, nodes: 2 }, async (world) => {
-      const [a, b] = await limitersOf(world, { ...HOUR, sliding: true });
-      a.hit('ann', 2);
-      const node = await world.spawn({ dateOffsetMs });
-      const old = released.rateLimiter(await node.db.joinNetwork('web'), HOUR);
-      old.hit('ann');
-      await world.sleep(4_000);
-      assert.deepEqual(
-        [a, b, old].map((limiter) => limiter.get('ann')),
-        [3, 3, 3],
-      );
-      assert.ok(Math.abs(old.remainingMs - a.remainingMs) < 50);
-      await node.stop();
-      await world.sleep(2_000);
-      assertFollows(world.node('n1'), [a, b]);
-    });
-  }
-});
+slow(
+  'limiters of the last release share counts and windows with those of today',
+  needs(LAST_RELEASE),
+  async () => {
+    const released = await loadRelease<typeof RateLimit>(
+      LAST_RELEASE,
+      'add-ons/rate-limit/index.js',
+    );
+    for (const dateOffsetMs of [0, WRONG_MS, -WRONG_MS]) {
+      await simulate({ seed: 5, nodes: 2 }, async (world) => {
+        const [a, b] = await limitersOf(world, { ...HOUR, sliding: true });
+        a.hit('ann', 2);
+        const node = await world.spawn({ dateOffsetMs });
+        const old = released.rateLimiter(await node.db.joinNetwork('web'), HOUR);
+        old.hit('ann');
+        await world.sleep(4_000);
+        assert.deepEqual(
+          [a, b, old].map((limiter) => limiter.get('ann')),
+          [3, 3, 3],
+        );
+        assert.ok(Math.abs(old.remainingMs - a.remainingMs) < 50);
+        await node.stop();
+        await world.sleep(2_000);
+        assertFollows(world.node('n1'), [a, b]);
+      });
+    }
+  },
+);

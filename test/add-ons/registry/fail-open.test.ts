@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type * as AddOn from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { quickOr, slow } from '../../support/slow.ts';
 import type { Replica, Target } from './fleet.ts';
@@ -120,25 +120,33 @@ test('a failing instance is written and read in format 1, and a healthy one writ
     assert.deepEqual([listed(gateway), listed(openly(gateway))], [[], ['n2']]);
   }));
 
-slow('a member of 1.9 reads and registers beside those that fail open', needs('1.9'), async () => {
-  const released = await loadRelease('1.9');
-  const addOn = await loadRelease<typeof AddOn>('1.9', 'add-ons/registry/index.js');
-  await withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
-    const orders = await new Promise<Replica['orders']>((resolve) => {
-      world.start('old', async ({ host, runtime }) => {
-        const db = await released.NetworkDB.create({ nodeName: 'old', bindAddress: host, runtime });
-        await db.join([gateway.node.host]);
-        resolve(addOn.registry(await db.joinNetwork('shop'), 'orders', released.json<Target>()));
+slow(
+  'a member of the last release reads and registers beside those that fail open',
+  needs(LAST_RELEASE),
+  async () => {
+    const released = await loadRelease(LAST_RELEASE);
+    const addOn = await loadRelease<typeof AddOn>(LAST_RELEASE, 'add-ons/registry/index.js');
+    await withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
+      const orders = await new Promise<Replica['orders']>((resolve) => {
+        world.start('old', async ({ host, runtime }) => {
+          const db = await released.NetworkDB.create({
+            nodeName: 'old',
+            bindAddress: host,
+            runtime,
+          });
+          await db.join([gateway.node.host]);
+          resolve(addOn.registry(await db.joinNetwork('shop'), 'orders', released.json<Target>()));
+        });
       });
+      for (const passes of [true, false]) {
+        for (const it of [backend, { name: 'old', orders }]) setCheck(it, passes);
+        await world.sleep(3_000);
+        assert.equal(orders.list().length, passes ? 2 : 0);
+        assert.deepEqual(await called(gateway.orders), ['n2', 'old']);
+      }
     });
-    for (const passes of [true, false]) {
-      for (const it of [backend, { name: 'old', orders }]) setCheck(it, passes);
-      await world.sleep(3_000);
-      assert.equal(orders.list().length, passes ? 2 : 0);
-      assert.deepEqual(await called(gateway.orders), ['n2', 'old']);
-    }
-  });
-});
+  },
+);
 
 const KEYED = { encryption: { keys: ['01'.repeat(32)] } };
 

@@ -8,6 +8,7 @@ import { MAX_FRAME_BYTES } from '../../../src/codec/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { programOf } from '../../../testkit/released-program.ts';
 import { wireOf } from '../../fuzz/wires.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 import { joinBytes, noise, openAll, utf8 } from '../support.ts';
@@ -69,17 +70,21 @@ test("streams on Go's wire get no padding", () => {
   assert.equal(new Set(lengths).size, 1);
 });
 
-slow('a member of 1.9 reads a large table from padded streams', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  const config = { encryption: { keys: ['ab'.repeat(32)] } };
-  await simulate({ seed: 1, nodes: 1, config }, async (world) => {
-    const network = await world.node('n1').db.joinNetwork('shop');
-    const carts = network.table('carts', textCodec(), { lifetime: 'network' });
-    for (let at = 0; at < 300; at += 1) carts.set(`cart-${at}`, rows(50));
-    world.createDb = create;
-    const { db } = await world.spawn();
-    const copy = await db.joinNetwork('shop');
-    assert.equal(copy.table('carts', textCodec(), { lifetime: 'network' }).size, 300);
-    assert.equal(db.stats().membership.counters['streams.failed'] ?? 0, 0);
-  });
-});
+slow(
+  'a member of the last release reads a large table from padded streams',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    const config = { encryption: { keys: ['ab'.repeat(32)] } };
+    await simulate({ seed: 1, nodes: 1, config }, async (world) => {
+      const network = await world.node('n1').db.joinNetwork('shop');
+      const carts = network.table('carts', textCodec(), { lifetime: 'network' });
+      for (let at = 0; at < 300; at += 1) carts.set(`cart-${at}`, rows(50));
+      world.createDb = create;
+      const { db } = await world.spawn();
+      const copy = await db.joinNetwork('shop');
+      assert.equal(copy.table('carts', textCodec(), { lifetime: 'network' }).size, 300);
+      assert.equal(db.stats().membership.counters['streams.failed'] ?? 0, 0);
+    });
+  },
+);

@@ -1,4 +1,4 @@
-// The stored formats of sessions, and clusters with members of 1.9.
+// The stored formats of sessions, and clusters with members of the last release.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -8,6 +8,7 @@ import { cookieOf } from '../../../src/drivers/express-session/cookies.ts';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 import type { Store } from './stores.ts';
@@ -54,11 +55,11 @@ test('a session of a later format is an error that says so', async () => {
   });
 });
 
-/** Runs a scenario with two stores of today and one of 1.9. */
+/** Runs a scenario with two stores of today and one of the last release. */
 async function besideReleased(
   scenario: (world: World, stores: readonly [Store, Store, Store]) => Promise<void>,
 ): Promise<void> {
-  const { create, sessionStore: releasedStore } = await programOf('1.9');
+  const { create, sessionStore: releasedStore } = await programOf(LAST_RELEASE);
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = await storesOf(world);
     world.createDb = create;
@@ -69,26 +70,30 @@ async function besideReleased(
   });
 }
 
-slow('members of 1.9 and of today share logins, touches and logouts', needs('1.9'), async () => {
-  await besideReleased(async (world, [a, b, old]) => {
-    for (const [id, one, other] of [
-      ['old first', old, a],
-      ['new first', a, old],
-    ] as const) {
-      await one.set(id, data('ada', 10_000));
-      await world.sleep(8_000);
-      await other.touch(id, data('ada', 10_000));
-      await world.sleep(8_000);
-      assert.deepEqual(await usersAt([a, b, old], id), ['ada', 'ada', 'ada']);
-      await other.destroy(id);
-      await one.set(id, data('late'));
-      assert.deepEqual(await usersAt([a, b, old], id), [undefined, undefined, undefined]);
+slow(
+  'members of the last release and of today share logins, touches and logouts',
+  needs(LAST_RELEASE),
+  async () => {
+    await besideReleased(async (world, [a, b, old]) => {
+      for (const [id, one, other] of [
+        ['old first', old, a],
+        ['new first', a, old],
+      ] as const) {
+        await one.set(id, data('ada', 10_000));
+        await world.sleep(8_000);
+        await other.touch(id, data('ada', 10_000));
+        await world.sleep(8_000);
+        assert.deepEqual(await usersAt([a, b, old], id), ['ada', 'ada', 'ada']);
+        await other.destroy(id);
+        await one.set(id, data('late'));
+        assert.deepEqual(await usersAt([a, b, old], id), [undefined, undefined, undefined]);
 
-      const unknown = `${id}, unknown`;
-      await other.destroy(unknown);
-      await one.set(unknown, data('late'));
-      await world.sleep(500);
-      assert.deepEqual(await usersAt([a, b, old], unknown), [undefined, undefined, undefined]);
-    }
-  });
-});
+        const unknown = `${id}, unknown`;
+        await other.destroy(unknown);
+        await one.set(unknown, data('late'));
+        await world.sleep(500);
+        assert.deepEqual(await usersAt([a, b, old], unknown), [undefined, undefined, undefined]);
+      }
+    });
+  },
+);

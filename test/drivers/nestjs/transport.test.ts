@@ -9,7 +9,7 @@ import type { NetworkClient, NetworkServer } from '../../../src/drivers/nestjs/i
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { metrics } from '../../../src/tools/diagnostics/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -155,14 +155,14 @@ slow('mere listeners get Nest requests only while their pattern has no other han
 );
 
 slow(
-  "the Nest transport of 1.9 works with today's listeners and clients",
-  needs('1.9'),
+  "the Nest transport of the last release works with today's listeners and clients",
+  needs(LAST_RELEASE),
   async () => {
     const { firstValueFrom } = await import('rxjs');
     const old = await loadRelease<{
       NetworkClient: typeof NetworkClient;
       NetworkServer: typeof NetworkServer;
-    }>('1.9', 'drivers/nestjs/index.js');
+    }>(LAST_RELEASE, 'drivers/nestjs/index.js');
     await play(3, async (scene) => {
       const { networks, serve, world } = scene;
       const client = new old.NetworkClient(networks[0]!);

@@ -8,7 +8,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import type * as Adapter from '../../../src/drivers/socket.io/index.ts';
 import { createAdapter } from '../../../src/drivers/socket.io/index.ts';
 import { programOf } from '../../../testkit/released-program.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
 import { Client, serverOf } from './in-memory.ts';
@@ -125,15 +125,19 @@ slow('they do so for many scripts', async () => {
     await compare(seed, (world, at) => ours(world, routed(seed, at)));
 });
 
-slow('they do so when one of them is a server of 1.9', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  const released = await loadRelease<typeof Adapter>('1.9', 'drivers/socket.io/index.js');
-  const start = async (world: World, at: number): Promise<Server> => {
-    if (at !== 1) return ours(world, { route: at === 0 ? 'all' : 'watchers' });
-    world.createDb = create;
-    const { db } = await world.spawn({ join: world.nodes });
-    world.createDb = undefined;
-    return serverOf({ adapter: released.createAdapter(await db.joinNetwork('chat')) });
-  };
-  for (const seed of seedsUpTo(10)) await compare(seed, start, (at) => at === 1);
-});
+slow(
+  'they do so when one of them is a server of the last release',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    const released = await loadRelease<typeof Adapter>(LAST_RELEASE, 'drivers/socket.io/index.js');
+    const start = async (world: World, at: number): Promise<Server> => {
+      if (at !== 1) return ours(world, { route: at === 0 ? 'all' : 'watchers' });
+      world.createDb = create;
+      const { db } = await world.spawn({ join: world.nodes });
+      world.createDb = undefined;
+      return serverOf({ adapter: released.createAdapter(await db.joinNetwork('chat')) });
+    };
+    for (const seed of seedsUpTo(10)) await compare(seed, start, (at) => at === 1);
+  },
+);

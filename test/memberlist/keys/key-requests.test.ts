@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import {
-  KEY_BODY_BYTES,
-  KEY_MESSAGE_BYTES,
-  KeyMessageCodec,
-  NO_BYTES,
-} from '../../../src/codec/index.ts';
+import { KEY_MESSAGE_BYTES } from '../../../src/codec/index.ts';
 import { keyDatagramReader } from '../../../src/memberlist/keys/key-stream.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { countOf, KeyCluster, ringOf } from '../../support/key-cluster.ts';
@@ -149,21 +144,3 @@ slow(
     await cluster.close();
   },
 );
-
-test('the copy of a request that 1.9 sends in an earlier format is dropped in silence', async () => {
-  const cluster = new KeyCluster();
-  const node = await cluster.start([OLD]);
-  const { runtime } = await cluster.spawn();
-  const codec = new KeyMessageCodec({ label: NO_BYTES, entropy: runtime.entropy });
-  const copy = new Uint8Array(KEY_BODY_BYTES);
-  copy[0] = 0x39;
-  const logged = [...node.logged];
-  runtime.transport.sendPacket(node.member.localMember, codec.seal(copy, OLD));
-  cluster.runFor(10_000);
-  assert.deepEqual(
-    [cluster.sent({ from: node.host }), node.logged, node.warnings],
-    [[], logged, []],
-  );
-  assert.equal(node.member.stats().counters['keys.dropped'] ?? 0, 0);
-  await cluster.close();
-});

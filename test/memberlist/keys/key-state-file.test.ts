@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { RingKey } from '../../../src/codec/index.ts';
 import type { Memberlist } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import type { KeyNode } from '../../support/key-cluster.ts';
 import {
   assertRing,
@@ -58,11 +58,11 @@ test('a typed list stays as it is, and the golden state beside it is what a memb
 });
 
 slow(
-  'a key file that a member created stays its own, so 1.9 finds the keys there',
-  needs('1.9'),
+  'a key file that a member created stays its own, so the last release finds the keys there',
+  needs(LAST_RELEASE),
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
-      '1.9',
+      LAST_RELEASE,
       'memberlist/index.js',
     );
     const cluster = new KeyCluster();

@@ -5,7 +5,7 @@ import { keyFingerprint, toHex } from '../../../src/codec/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
@@ -125,8 +125,12 @@ for (const [name, steps] of Object.entries(PROCEDURES)) {
     for (const seed of smallOr([1, 2], [1, 2, 3])) await play(steps, NetworkDB, seed);
   });
 
-  slow(`after a leak, a holder that runs 1.9 reads nothing: ${name}`, needs('1.9'), async () => {
-    const released = await loadRelease('1.9');
-    for (const seed of smallOr([2], [1, 2])) await play(steps, released.NetworkDB, seed);
-  });
+  slow(
+    `after a leak, a holder that runs the last release reads nothing: ${name}`,
+    needs(LAST_RELEASE),
+    async () => {
+      const released = await loadRelease(LAST_RELEASE);
+      for (const seed of smallOr([2], [1, 2])) await play(steps, released.NetworkDB, seed);
+    },
+  );
 }

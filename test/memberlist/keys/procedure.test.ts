@@ -8,7 +8,7 @@ import type { Memberlist } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
@@ -251,11 +251,11 @@ slow(
 );
 
 slow(
-  "the steps also work beside a member of 1.9, which can read today's key file",
-  needs('1.9'),
+  "the steps also work beside a member of the last release, which can read today's key file",
+  needs(LAST_RELEASE),
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
-      '1.9',
+      LAST_RELEASE,
       'memberlist/index.js',
     );
     const service = await Service.start('environment beside a key file', [OLD]);

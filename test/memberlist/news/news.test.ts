@@ -6,7 +6,7 @@ import type { Network } from '../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { atMost, costOf } from '../../support/costs.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow, smallOr } from '../../support/slow.ts';
@@ -246,24 +246,28 @@ slow('under loss, every member knows of a start and a stop within half a second'
   }
 });
 
-slow('a member of 1.9 learns everything in time, and is sent no news', needs('1.9'), async () => {
-  const { NetworkDB: released } = await loadRelease('1.9');
-  await simulate({}, async (world) => {
-    const service = await new Service(world).grow(20);
-    const old = await service.start(undefined, released);
-    await service.untilWhole(500);
-    world.setLinks({ lossRate: 0.05 });
-    await service.start();
-    await service.untilWhole(1_000);
-    const leaver = service.take();
-    leaver.db.drain();
-    await service.untilDraining(leaver, 1_000);
-    await service.stop(leaver);
-    await service.untilWhole(1_000);
-    const counters = Object.keys(old.db.stats().membership.counters);
-    assert.deepEqual(
-      counters.filter((name) => name.startsWith('packets.dropped')),
-      [],
-    );
-  });
-});
+slow(
+  'a member of the last release learns everything in time, and is sent no news',
+  needs(LAST_RELEASE),
+  async () => {
+    const { NetworkDB: released } = await loadRelease(LAST_RELEASE);
+    await simulate({}, async (world) => {
+      const service = await new Service(world).grow(20);
+      const old = await service.start(undefined, released);
+      await service.untilWhole(500);
+      world.setLinks({ lossRate: 0.05 });
+      await service.start();
+      await service.untilWhole(1_000);
+      const leaver = service.take();
+      leaver.db.drain();
+      await service.untilDraining(leaver, 1_000);
+      await service.stop(leaver);
+      await service.untilWhole(1_000);
+      const counters = Object.keys(old.db.stats().membership.counters);
+      assert.deepEqual(
+        counters.filter((name) => name.startsWith('packets.dropped')),
+        [],
+      );
+    });
+  },
+);

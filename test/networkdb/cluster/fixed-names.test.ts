@@ -6,6 +6,7 @@ import { programOf } from '../../../testkit/released-program.ts';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
 import { hostOf, joinAll, startReplica } from '../node/readiness/replicas.ts';
@@ -84,10 +85,10 @@ slow(
 );
 
 slow(
-  'two members that are upgraded together beside one of 1.9 are soon ready',
-  needs('1.9'),
+  'two members that are upgraded together beside one of the last release are soon ready',
+  needs(LAST_RELEASE),
   async () => {
-    const { create } = await programOf('1.9');
+    const { create } = await programOf(LAST_RELEASE);
     await simulate({}, async (world) => {
       world.createDb = create;
       for (let count = 0; count < 3; count += 1) await world.spawn();

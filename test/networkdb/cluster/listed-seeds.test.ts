@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { programOf } from '../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -75,8 +76,8 @@ slow('while no member is ready, every seed gets an exchange', async () => {
   });
 });
 
-slow('members of 1.9 answer the pings', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
+slow('members of the last release answer the pings', needs(LAST_RELEASE), async () => {
+  const { create } = await programOf(LAST_RELEASE);
   await simulate({ seed: 1 }, async (world) => {
     world.createDb = create;
     const seeds = await world.spawnMany(SEEDS);

@@ -1,11 +1,11 @@
-// The version vectors beside the real code of 1.9, and in files that pass between the two.
+// The version vectors beside the real code of the last release, and in files that pass between the two.
 import assert from 'node:assert/strict';
 
 import type { Table } from '../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -51,25 +51,29 @@ async function overflow(world: World, table: Table<string>): Promise<void> {
   await world.sleep(10_000);
 }
 
-slow('a file with serial numbers opens whole in 1.9, and again today', needs('1.9'), async () => {
-  const old = (await loadRelease('1.9')).NetworkDB;
-  await simulate({ nodes: 0 }, async (world) => {
-    const files = new MemoryFiles();
-    for (const [round, Class] of [NetworkDB, old, NetworkDB, old].entries()) {
-      const { db, flags, sessions, warnings } = await start(world, Class, { files });
-      for (const table of [flags, sessions]) {
-        assert.equal(table.size, round);
-        table.set(`k${round}`, 'v');
-        await overflow(world, table);
+slow(
+  'a file with serial numbers opens whole in the last release, and again today',
+  needs(LAST_RELEASE),
+  async () => {
+    const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = new MemoryFiles();
+      for (const [round, Class] of [NetworkDB, old, NetworkDB, old].entries()) {
+        const { db, flags, sessions, warnings } = await start(world, Class, { files });
+        for (const table of [flags, sessions]) {
+          assert.equal(table.size, round);
+          table.set(`k${round}`, 'v');
+          await overflow(world, table);
+        }
+        await db.close();
+        assert.ok(!warnings.includes('WARN_TABLES_FILE'));
       }
-      await db.close();
-      assert.ok(!warnings.includes('WARN_TABLES_FILE'));
-    }
-  });
-});
+    });
+  },
+);
 
-slow('the memory of deletes survives an upgrade and a rollback', needs('1.9'), async () => {
-  const old = (await loadRelease('1.9')).NetworkDB;
+slow('the memory of deletes survives an upgrade and a rollback', needs(LAST_RELEASE), async () => {
+  const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
   for (const [Deleter, Next] of [
     [old, NetworkDB],
     [NetworkDB, NetworkDB],
@@ -96,20 +100,24 @@ slow('the memory of deletes survives an upgrade and a rollback', needs('1.9'), a
   }
 });
 
-slow('1.9 and today keep the same tombstones in one cluster', needs('1.9'), async () => {
-  const old = (await loadRelease('1.9')).NetworkDB;
-  await simulate({ nodes: 0 }, async (world) => {
-    const ours = await start(world, NetworkDB);
-    const theirs = await start(world, old, { seed: ours });
-    await world.sleep(1_000);
-    ours.flags.set('maintenance', 'on');
-    await world.sleep(100);
-    ours.flags.delete('maintenance');
-    await overflow(world, ours.sessions);
-    const begun = (): unknown =>
-      [ours, theirs].map(({ db }) => db.stats().tables.counters['tables.comparisons.begun']);
-    const before = begun();
-    await world.sleep(60_000);
-    assert.deepEqual(begun(), before);
-  });
-});
+slow(
+  'the last release and today keep the same tombstones in one cluster',
+  needs(LAST_RELEASE),
+  async () => {
+    const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
+    await simulate({ nodes: 0 }, async (world) => {
+      const ours = await start(world, NetworkDB);
+      const theirs = await start(world, old, { seed: ours });
+      await world.sleep(1_000);
+      ours.flags.set('maintenance', 'on');
+      await world.sleep(100);
+      ours.flags.delete('maintenance');
+      await overflow(world, ours.sessions);
+      const begun = (): unknown =>
+        [ours, theirs].map(({ db }) => db.stats().tables.counters['tables.comparisons.begun']);
+      const before = begun();
+      await world.sleep(60_000);
+      assert.deepEqual(begun(), before);
+    });
+  },
+);

@@ -5,7 +5,7 @@ import type { Network, NetworkDBOptions } from '../../../src/networkdb/index.ts'
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -35,8 +35,8 @@ class Mixed extends DbCluster {
   }
 }
 
-slow('1.9 holds expiring tables without repair', needs('1.9'), async () => {
-  const [cluster, old] = [new Mixed(), await loadRelease('1.9')];
+slow('the last release holds expiring tables without repair', needs(LAST_RELEASE), async () => {
+  const [cluster, old] = [new Mixed(), await loadRelease(LAST_RELEASE)];
   const networks: Network[] = [];
   const write = (key: string): void => {
     for (const lifetime of ['owner', 'network'] as const)
@@ -57,52 +57,64 @@ slow('1.9 holds expiring tables without repair', needs('1.9'), async () => {
   assert.deepEqual(held, [12, 12, 12, 12]);
 });
 
-slow('joins of several networks at once are whole beside 1.9', needs('1.9'), async () => {
-  const old = (await loadRelease('1.9')).NetworkDB;
-  for (const [Holder, Joiner] of [
-    [old, NetworkDB],
-    [NetworkDB, old],
-  ] as const) {
-    const cluster = new Mixed();
-    const table = (await cluster.join(await cluster.add(Holder))).table('t', utf8());
-    for (let at = 0; at < 3_000; at += 1) table.set(`k${at}`, 'x'.repeat(200));
-    const joiner = await cluster.add(Joiner);
-    const startedAt = cluster.clock.now();
-    const sizes = ['empty', 'prod'].map(async (name) => {
-      return (await joiner.joinNetwork(name)).table('t').size;
-    });
-    assert.deepEqual(await cluster.settle(Promise.all(sizes)), [0, 3_000]);
-    assert.ok(cluster.clock.now() - startedAt < 1_000);
-  }
-});
-
-slow('1.9 and today replace the lasting writes that they have seen', needs('1.9'), async () => {
-  const cluster = new Mixed();
-  const ours = (await cluster.join(await cluster.add(NetworkDB))).table('t', utf8(), LASTING);
-  ours.set('k', 'blind');
-  const old = await cluster.add((await loadRelease('1.9')).NetworkDB);
-  const theirs = (await cluster.join(old)).table('t', utf8(), LASTING);
-  assert.equal(theirs.get('k'), 'blind');
-  for (const [round, writer] of [theirs, ours, theirs, ours].entries()) {
-    cluster.runFor(60_000);
-    writer.set('k', String(round));
-    cluster.runFor(1_000);
-    assert.deepEqual([ours.get('k'), theirs.get('k')], [String(round), String(round)]);
-  }
-});
-
-slow('a tables file of several pieces passes between 1.9 and today', needs('1.9'), async () => {
-  const [cluster, files] = [new Mixed(), new MemoryFiles()];
-  const old = (await loadRelease('1.9')).NetworkDB;
-  for (const [round, Class] of [old, NetworkDB, old, NetworkDB].entries()) {
-    const db = await cluster.add(Class, { tables: { file: '/tables' } }, files);
-    const network = await cluster.join(db);
-    const plain = network.table('a', utf8(), LASTING);
-    for (const table of [plain, network.table('b', utf8(), { ...LASTING, ttlMs: 3_600_000 })]) {
-      assert.equal(table.size, round);
-      table.set(`k${round}`, 'x'.repeat(600_000));
+slow(
+  'joins of several networks at once are whole beside the last release',
+  needs(LAST_RELEASE),
+  async () => {
+    const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
+    for (const [Holder, Joiner] of [
+      [old, NetworkDB],
+      [NetworkDB, old],
+    ] as const) {
+      const cluster = new Mixed();
+      const table = (await cluster.join(await cluster.add(Holder))).table('t', utf8());
+      for (let at = 0; at < 3_000; at += 1) table.set(`k${at}`, 'x'.repeat(200));
+      const joiner = await cluster.add(Joiner);
+      const startedAt = cluster.clock.now();
+      const sizes = ['empty', 'prod'].map(async (name) => {
+        return (await joiner.joinNetwork(name)).table('t').size;
+      });
+      assert.deepEqual(await cluster.settle(Promise.all(sizes)), [0, 3_000]);
+      assert.ok(cluster.clock.now() - startedAt < 1_000);
     }
-    await cluster.settle(new Promise<void>((done) => cluster.clock.schedule(2_000, done)));
-    await cluster.settle(db.close());
-  }
-});
+  },
+);
+
+slow(
+  'the last release and today replace the lasting writes that they have seen',
+  needs(LAST_RELEASE),
+  async () => {
+    const cluster = new Mixed();
+    const ours = (await cluster.join(await cluster.add(NetworkDB))).table('t', utf8(), LASTING);
+    ours.set('k', 'blind');
+    const old = await cluster.add((await loadRelease(LAST_RELEASE)).NetworkDB);
+    const theirs = (await cluster.join(old)).table('t', utf8(), LASTING);
+    assert.equal(theirs.get('k'), 'blind');
+    for (const [round, writer] of [theirs, ours, theirs, ours].entries()) {
+      cluster.runFor(60_000);
+      writer.set('k', String(round));
+      cluster.runFor(1_000);
+      assert.deepEqual([ours.get('k'), theirs.get('k')], [String(round), String(round)]);
+    }
+  },
+);
+
+slow(
+  'a tables file of several pieces passes between the last release and today',
+  needs(LAST_RELEASE),
+  async () => {
+    const [cluster, files] = [new Mixed(), new MemoryFiles()];
+    const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
+    for (const [round, Class] of [old, NetworkDB, old, NetworkDB].entries()) {
+      const db = await cluster.add(Class, { tables: { file: '/tables' } }, files);
+      const network = await cluster.join(db);
+      const plain = network.table('a', utf8(), LASTING);
+      for (const table of [plain, network.table('b', utf8(), { ...LASTING, ttlMs: 3_600_000 })]) {
+        assert.equal(table.size, round);
+        table.set(`k${round}`, 'x'.repeat(600_000));
+      }
+      await cluster.settle(new Promise<void>((done) => cluster.clock.schedule(2_000, done)));
+      await cluster.settle(db.close());
+    }
+  },
+);

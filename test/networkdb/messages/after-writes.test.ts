@@ -6,7 +6,7 @@ import { json, NetworkDB } from '../../../src/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -270,8 +270,8 @@ slow(
 );
 
 slow(
-  'a message to a member of 1.9 follows its write, and callAny() finds it',
-  needs('1.9'),
+  'a message to a member of the last release follows its write, and callAny() finds it',
+  needs(LAST_RELEASE),
   async () => {
     const cluster = new DbCluster({ seed: 1 });
     const start = async (Class: typeof NetworkDB, seed: number) => {
@@ -284,7 +284,7 @@ slow(
     };
     const [a, b] = [
       await start(NetworkDB, 1),
-      await start((await loadRelease('1.9')).NetworkDB, 2),
+      await start((await loadRelease(LAST_RELEASE)).NetworkDB, 2),
     ];
     cluster.runFor(3_000);
     const watch = b.network.channel('c', json<string>()).watch();

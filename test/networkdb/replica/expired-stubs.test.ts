@@ -1,10 +1,10 @@
-// What is left of an entry after its deadline, beside wrong clocks, stale members and members of 1.9.
+// What is left of an entry after its deadline, beside wrong clocks, stale members and members of the last release.
 import assert from 'node:assert/strict';
 
 import type { NetworkDB, Table } from '../../../src/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow, slowAfterFirst } from '../../support/slow.ts';
 import { LIFETIMES, open, openAll, PATH, tables, total } from './expiring-tables.ts';
@@ -124,11 +124,11 @@ for (const [how, shorten] of Object.entries(SHORTENINGS)) {
   );
 }
 
-/** Starts a member of 1.9 that has joined the first node. */
+/** Starts a member of the last release that has joined the first node. */
 async function spawnOld(cluster: DbCluster): Promise<NetworkDB> {
   const host = '10.9.0.1';
   const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 1 });
-  const { NetworkDB: Old } = await loadRelease('1.9');
+  const { NetworkDB: Old } = await loadRelease(LAST_RELEASE);
   const db = await cluster.settle(Old.create({ nodeName: 'old', bindAddress: host, runtime }));
   cluster.dbs.push({ db, runtime, host });
   await cluster.settle(db.join([cluster.dbs[0]!.host]));
@@ -136,29 +136,33 @@ async function spawnOld(cluster: DbCluster): Promise<NetworkDB> {
 }
 
 for (const lifetime of LIFETIMES) {
-  slow(`members of 1.9 cause no lasting repairs: ${lifetime}`, needs('1.9'), async () => {
-    const cluster = new DbCluster();
-    const all: Table<string>[] = [];
-    for (const { db } of await cluster.spawnJoinedDbs(2))
-      all.push(await cluster.settle(open(db, { lifetime })));
-    fill(all[0], 300);
-    cluster.clock.runFor(10_000);
-    all.push(await cluster.settle(open(await spawnOld(cluster), { lifetime })));
-    cluster.clock.runFor(20_000);
-    const begun = () => total({ nodes: cluster.dbs }, 'tables.comparisons.begun');
-    const before = begun();
-    cluster.clock.runFor(60_000);
-    assert.equal(begun(), before);
-    all.forEach((table, at) => table.set(`fresh-${at}`, PAGE));
-    cluster.clock.runFor(3_000);
-    for (const table of all) assert.equal(table.size, 3);
-    const settled = begun();
-    cluster.clock.runFor(60_000);
-    assert.equal(begun(), settled);
-    await cluster.close();
-  });
+  slow(
+    `members of the last release cause no lasting repairs: ${lifetime}`,
+    needs(LAST_RELEASE),
+    async () => {
+      const cluster = new DbCluster();
+      const all: Table<string>[] = [];
+      for (const { db } of await cluster.spawnJoinedDbs(2))
+        all.push(await cluster.settle(open(db, { lifetime })));
+      fill(all[0], 300);
+      cluster.clock.runFor(10_000);
+      all.push(await cluster.settle(open(await spawnOld(cluster), { lifetime })));
+      cluster.clock.runFor(20_000);
+      const begun = () => total({ nodes: cluster.dbs }, 'tables.comparisons.begun');
+      const before = begun();
+      cluster.clock.runFor(60_000);
+      assert.equal(begun(), before);
+      all.forEach((table, at) => table.set(`fresh-${at}`, PAGE));
+      cluster.clock.runFor(3_000);
+      for (const table of all) assert.equal(table.size, 3);
+      const settled = begun();
+      cluster.clock.runFor(60_000);
+      assert.equal(begun(), settled);
+      await cluster.close();
+    },
+  );
 
-  slow(`members of 1.9 follow a touch: ${lifetime}`, needs('1.9'), async () => {
+  slow(`members of the last release follow a touch: ${lifetime}`, needs(LAST_RELEASE), async () => {
     const cluster = new DbCluster();
     const [node] = await cluster.spawnJoinedDbs(1);
     const ours = await cluster.settle(open(node!.db, { lifetime }));

@@ -5,7 +5,7 @@ import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
 import type * as Survey from '../../../src/tools/survey/index.ts';
 import { answeredOf, Surveyor, Timeline } from '../../../src/tools/survey/index.ts';
-import { loadRelease } from '../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { Callers } from '../../support/callers.ts';
 import { settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
@@ -236,19 +236,26 @@ test('a caller that ejects an instance after its return elsewhere gets a line of
   await shop.close();
 });
 
-slow('the tools of 1.9 show the ejections that newer callers record', needs('1.9'), async () => {
-  const shop = await afterIncident();
-  await addReleased(shop, '1.9');
-  const old = await loadRelease<typeof Survey>('1.9', 'tools/survey/index.js');
-  const { queries, localMember } = shop.node(6).db;
-  const survey = await settleFully(shop, new old.Surveyor(queries, () => [localMember]).survey());
-  const events = await settleFully(shop, new old.Timeline(queries).update(old.answeredOf(survey)));
-  assert.deepEqual(
-    events.filter(({ subject }) => subject?.startsWith('calls')).map(({ kind }) => kind),
-    ['ejected', 'returned'],
-  );
-  await shop.close();
-});
+slow(
+  'the tools of the last release show the ejections that newer callers record',
+  needs(LAST_RELEASE),
+  async () => {
+    const shop = await afterIncident();
+    await addReleased(shop, LAST_RELEASE);
+    const old = await loadRelease<typeof Survey>(LAST_RELEASE, 'tools/survey/index.js');
+    const { queries, localMember } = shop.node(6).db;
+    const survey = await settleFully(shop, new old.Surveyor(queries, () => [localMember]).survey());
+    const events = await settleFully(
+      shop,
+      new old.Timeline(queries).update(old.answeredOf(survey)),
+    );
+    assert.deepEqual(
+      events.filter(({ subject }) => subject?.startsWith('calls')).map(({ kind }) => kind),
+      ['ejected', 'returned'],
+    );
+    await shop.close();
+  },
+);
 
 slow(
   'an instance that gets only the retries of bad requests is not said to be ejected',

@@ -11,6 +11,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { withoutEntryKeys } from '../../../src/tools/diagnostics/entry-keys.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { programOf, TODAY } from '../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -45,10 +46,10 @@ function mount(world: World, db: NetworkDB, showValues: boolean) {
   };
 }
 
-for (const release of [TODAY, '1.9'] as const) {
+for (const release of [TODAY, LAST_RELEASE] as const) {
   slow(
     `the page shows the key in a warning only with showValues: ${release}`,
-    needs('1.9'),
+    needs(LAST_RELEASE),
     async () => {
       const { create } = await programOf(release);
       await simulate(

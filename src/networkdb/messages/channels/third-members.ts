@@ -1,7 +1,7 @@
 import { GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 
 const THIRD_MEMBERS = 3;
 
@@ -11,7 +11,7 @@ export function thirdMembers(
   other: string,
 ): string[] {
   const canHelp = (name: string): boolean =>
-    name !== state.localName && name !== other && runsRelease2(state, name);
+    name !== state.localName && name !== other && isCurrent(state, name);
   return sample(state.random, state.nodes.names('active').filter(canHelp), THIRD_MEMBERS);
 }
 

@@ -1,7 +1,7 @@
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
-import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { ClusterGossip } from '../../replication/index.ts';
 
@@ -74,7 +74,7 @@ export class Holdings {
     if (!this.#announce(own) || attachments.participantCount(network) > 1) return;
     const others = nodes
       .names('active')
-      .filter((name) => name !== localName && runsRelease2(this.#state, name));
+      .filter((name) => name !== localName && isCurrent(this.#state, name));
     if (others.length === 0) return;
     const witnesses = sample(random, others, WITNESSES);
     this.#news.set(own, { at: clock.now(), witnesses, isAwaited: false });

@@ -161,7 +161,7 @@ export class ComparisonClient {
   /**
    * Handles an answer. A packet can outlive its sender and its addressee, and a successor can have their name. So the
    * answer counts only if this process has asked, the request is open, and the process that answers is the one that we
-   * list. Members of 1.9, and those on the memberlist wire, name no processes.
+   * list. Members on the memberlist wire name no processes.
    */
   answered(answer: Comparison): void {
     const { localName, membership } = this.#state;

@@ -2,7 +2,7 @@ import type { TableEventReader } from '../../../codec/index.ts';
 import { encodeTableEventMessage, NO_HISTORY, WRITES_KIND } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import { isValidName } from '../../store/names.ts';
@@ -84,7 +84,7 @@ export class Creators {
   }
 
   #isTellable(name: string): boolean {
-    return runsRelease2(this.#state, name) && this.#state.nodes.get(name)?.state !== 'left';
+    return isCurrent(this.#state, name) && this.#state.nodes.get(name)?.state !== 'left';
   }
 
   #sendAfter(ms: number): void {

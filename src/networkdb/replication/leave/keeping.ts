@@ -2,7 +2,7 @@ import type { WriteAck } from '../../../codec/index.ts';
 import { encodeTableEventMessage, NO_HISTORY, WRITES_KIND } from '../../../codec/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
-import { runsRelease2 } from '../../replica/peers/kinds.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
@@ -50,7 +50,7 @@ export function bystandersOf(
     attachments.networksOf(member).some((it) => attachments.own(it) !== undefined);
   const bystanders = nodes
     .names('active')
-    .filter((it) => runsRelease2(state, it) && !attachments.isParticipant(network, it))
+    .filter((it) => isCurrent(state, it) && !attachments.isParticipant(network, it))
     .filter(isRelated);
   // A draining member is probably about to stop.
   const rank = (member: string): number => Number(isDraining(state, member));

@@ -1,10 +1,11 @@
-// Channels with the real code of release 1.9.
+// Channels with the real code of the last release.
 import assert from 'node:assert/strict';
 
 import { json } from '../../../../src/index.ts';
 import type { CreateDb } from '../../../../src/simulator/process.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import type { Talker } from '../../../support/channels.ts';
 import { gather, talker } from '../../../support/channels.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
@@ -21,26 +22,30 @@ async function spawnWith(create: CreateDb, world: World, name = 'old'): Promise<
   return node;
 }
 
-slow('a slow reader makes a sender of 1.9 wait, and loses nothing', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  await simulate({ seed: 1, nodes: 1, config }, async (world) => {
-    const watch = (await world.node('n1').db.joinNetwork('n')).channel('files').watch();
-    const files = (await (await spawnWith(create, world)).db.joinNetwork('n')).channel('files');
-    let readCount = 0;
-    void (async () => {
-      for (; (await watch.next()).done !== true; readCount += 1) await world.sleep(200);
-    })();
-    for (let i = 0; i < 100; i += 1) await files.publish(new Uint8Array(200_000));
-    assert.ok(readCount > 50, `${readCount} were read`);
-    await world.until(() => readCount === 100);
-  });
-});
+slow(
+  'a slow reader makes a sender of the last release wait, and loses nothing',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    await simulate({ seed: 1, nodes: 1, config }, async (world) => {
+      const watch = (await world.node('n1').db.joinNetwork('n')).channel('files').watch();
+      const files = (await (await spawnWith(create, world)).db.joinNetwork('n')).channel('files');
+      let readCount = 0;
+      void (async () => {
+        for (; (await watch.next()).done !== true; readCount += 1) await world.sleep(200);
+      })();
+      for (let i = 0; i < 100; i += 1) await files.publish(new Uint8Array(200_000));
+      assert.ok(readCount > 50, `${readCount} were read`);
+      await world.until(() => readCount === 100);
+    });
+  },
+);
 
 slow(
-  'a rolling upgrade from 1.9 under load loses nothing between members that stay up',
-  needs('1.9'),
+  'a rolling upgrade from the last release under load loses nothing between members that stay up',
+  needs(LAST_RELEASE),
   async () => {
-    const { create } = await programOf('1.9');
+    const { create } = await programOf(LAST_RELEASE);
     await simulate({ seed: 2, nodes: 0, config }, async (world) => {
       const running: Talker[] = [];
       for (const name of ['a', 'b', 'c', 'd'])
@@ -87,20 +92,24 @@ slow(
   },
 );
 
-slow('a quick upgrade in place brings no old message behind a new one', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  await simulate({ seed: 1, nodes: 1, config }, async (world) => {
-    const sender = await talker(world.node('n1'));
-    const old = await talker(await spawnWith(create, world, 'old'));
-    await sender.channel.publish('before');
-    await world.until(() => old.heard.length === 1);
-    const upgraded = await talker(await world.restart(old.node));
-    await sender.channel.publish('after');
-    await world.sleep(2_000);
-    assert.deepEqual(upgraded.heard, ['n1: after']);
-    assert.deepEqual(sender.lost, [
-      { from: 'old', to: 'n1', reason: 'missed' },
-      { from: 'n1', to: 'old', reason: 'gone' },
-    ]);
-  });
-});
+slow(
+  'a quick upgrade in place brings no old message behind a new one',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    await simulate({ seed: 1, nodes: 1, config }, async (world) => {
+      const sender = await talker(world.node('n1'));
+      const old = await talker(await spawnWith(create, world, 'old'));
+      await sender.channel.publish('before');
+      await world.until(() => old.heard.length === 1);
+      const upgraded = await talker(await world.restart(old.node));
+      await sender.channel.publish('after');
+      await world.sleep(2_000);
+      assert.deepEqual(upgraded.heard, ['n1: after']);
+      assert.deepEqual(sender.lost, [
+        { from: 'old', to: 'n1', reason: 'missed' },
+        { from: 'n1', to: 'old', reason: 'gone' },
+      ]);
+    });
+  },
+);

@@ -6,7 +6,7 @@ import type { Service } from '../../../../src/index.ts';
 import { json } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { createMemoryRuntime, simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
 import { talkers } from '../../../support/channels.ts';
 import { atMost } from '../../../support/costs.ts';
 import { needs } from '../../../support/releases.ts';
@@ -111,10 +111,10 @@ test("calls begin in their caller's order, whatever their size", async () => {
 });
 
 slow(
-  'a member of 1.9 skips an abandoned request or reply, and gets the next one whole',
-  needs('1.9'),
+  'a member of the last release skips an abandoned request or reply, and gets the next one whole',
+  needs(LAST_RELEASE),
   async () => {
-    const { NetworkDB } = await loadRelease('1.9');
+    const { NetworkDB } = await loadRelease(LAST_RELEASE);
     await simulate({ seed: 1, nodes: 1 }, async (world) => {
       const { db, host } = world.node('n1');
       const bindAddress = '10.9.0.1';

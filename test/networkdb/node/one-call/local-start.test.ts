@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { joinCluster, json, NetworkDB } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
 import type { Launch } from '../../../../testkit/shared-host.ts';
 import { HOST, readyWorker, silentProgram, Worker } from '../../../../testkit/shared-host.ts';
 import { needs } from '../../../support/releases.ts';
@@ -243,19 +243,23 @@ slow('each name of a process has its own replicas, and other networks wait for n
   });
 });
 
-slow('replicas of 1.9 and of today get the tables from each other', needs('1.9'), async () => {
-  const { joinCluster: released } = await loadRelease('1.9');
-  await play(async (world) => {
-    let old = await readyWorker(world, 'shop');
-    for (const join of [released, joinCluster]) {
-      const fresh = new Worker(world, 'shop', { joinCluster: join });
-      await assertPrompt(fresh);
-      assert.equal(fresh.flagWhenReady, 'shop');
-      await old.db.stop();
-      old = fresh;
-    }
-  });
-});
+slow(
+  'replicas of the last release and of today get the tables from each other',
+  needs(LAST_RELEASE),
+  async () => {
+    const { joinCluster: released } = await loadRelease(LAST_RELEASE);
+    await play(async (world) => {
+      let old = await readyWorker(world, 'shop');
+      for (const join of [released, joinCluster]) {
+        const fresh = new Worker(world, 'shop', { joinCluster: join });
+        await assertPrompt(fresh);
+        assert.equal(fresh.flagWhenReady, 'shop');
+        await old.db.stop();
+        old = fresh;
+      }
+    });
+  },
+);
 
 for (const [what, launch] of [
   ['with seeds', { options: { seeds: [HOST] } }],

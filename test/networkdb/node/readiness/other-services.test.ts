@@ -6,7 +6,7 @@ import type { Network, NetworkDBOptions, Table } from '../../../../src/index.ts'
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
 import { readyWorker, Worker } from '../../../../testkit/shared-host.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
@@ -240,18 +240,22 @@ slow(
   },
 );
 
-slow('a member of 1.9 joins one that reports a failed member', needs('1.9'), async () => {
-  const { NetworkDB: Released } = await loadRelease('1.9');
-  await simulate({ seed: 1 }, async (world) => {
-    const [old, shop] = await startBoth(world);
-    shop.rates.set('vat', '7');
-    old.process.crash();
-    await world.until(() => shop.db.members().length === 1);
-    const older = await start(world, 'shop', 3, [2, 3], Released);
-    assert.equal(await ratesOnceReady(older), '7');
-    assert.deepEqual(older.db.knownNetworks(), ['shop']);
-  });
-});
+slow(
+  'a member of the last release joins one that reports a failed member',
+  needs(LAST_RELEASE),
+  async () => {
+    const { NetworkDB: Released } = await loadRelease(LAST_RELEASE);
+    await simulate({ seed: 1 }, async (world) => {
+      const [old, shop] = await startBoth(world);
+      shop.rates.set('vat', '7');
+      old.process.crash();
+      await world.until(() => shop.db.members().length === 1);
+      const older = await start(world, 'shop', 3, [2, 3], Released);
+      assert.equal(await ratesOnceReady(older), '7');
+      assert.deepEqual(older.db.knownNetworks(), ['shop']);
+    });
+  },
+);
 
 test('a new member waits for a frozen worker on another host, although its successor answers for that host', async () => {
   for (const [afterMs, hasMarkerSockets] of [

@@ -12,7 +12,7 @@ import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variab
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
 import { Worker } from '../../../../testkit/shared-host.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
@@ -523,10 +523,10 @@ slow('a member that waits for long looks its seeds up a few times a minute', asy
 });
 
 slow(
-  'a member that restarts behind an old answer is ready only with the tables, also beside members of 1.9',
-  needs('1.9'),
+  'a member that restarts behind an old answer is ready only with the tables, also beside members of the last release',
+  needs(LAST_RELEASE),
   async () => {
-    const { joinCluster } = await loadRelease('1.9');
+    const { joinCluster } = await loadRelease(LAST_RELEASE);
     for (const [others, pauseMs, nodeName] of [
       [1, 500, undefined],
       [1, 15_000, 'same'],

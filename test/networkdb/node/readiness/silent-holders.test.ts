@@ -7,6 +7,7 @@ import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow, smallOr } from '../../../support/slow.ts';
 
@@ -159,19 +160,19 @@ slow('the only holder is remembered for over a day, whether or not a join waits'
 });
 
 slow(
-  'a silent member of 1.9 counts as a holder on each of its networks',
-  needs('1.9'),
+  'a silent member of the last release counts as a holder on each of its networks',
+  needs(LAST_RELEASE),
   async () => {
-    const { create } = await programOf('1.9');
+    const { create } = await programOf(LAST_RELEASE);
     await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next), undefined, create);
   },
 );
 
 slow(
-  "a joiner of 1.9 with silentSeeds: 'wait' waits for a silent holder",
-  needs('1.9'),
+  "a joiner of the last release with silentSeeds: 'wait' waits for a silent holder",
+  needs(LAST_RELEASE),
   async () => {
-    const { create } = await programOf('1.9');
+    const { create } = await programOf(LAST_RELEASE);
     await withSilentHolder(async (world, next, holder) => {
       world.createDb = create;
       const join = [next.host, holder.host];

@@ -6,7 +6,7 @@ import type { Network, NetworkDBOptions, Table } from '../../../../src/index.ts'
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { seedsUpTo, slow } from '../../../support/slow.ts';
 
@@ -71,7 +71,7 @@ const DEPARTURES = {
   leaves: ({ network }: Member) => network.leave(),
 };
 
-for (const release of [null, '1.9'] as const) {
+for (const release of [null, LAST_RELEASE] as const) {
   const options = release === null ? {} : needs(release);
   const load = async () => (release === null ? NetworkDB : (await loadRelease(release)).NetworkDB);
   const of = release === null ? '' : `, with holders of ${release}`;
@@ -123,21 +123,25 @@ for (const release of [null, '1.9'] as const) {
   }
 }
 
-slow("an heir of 1.9 is ready after today's hand-over", needs('1.9'), async () => {
-  const old = (await loadRelease('1.9')).NetworkDB;
-  for (const depart of Object.values(DEPARTURES)) {
-    await simulate({ network: { latencyMs: 20 } }, async (world) => {
-      const holder = await startHolder(world, 200);
-      const heir = await enter(await start(world, EXISTING, holder, old));
-      const warnings: string[] = [];
-      heir.db.on('warning', ({ code }) => warnings.push(code));
-      await world.until(() => holder.network.peers().length > 1);
-      await depart(holder);
-      await heir.network.ready({ timeoutMs: 5_000 });
-      assert.deepEqual([heir.settings.size, warnings], [200, []]);
-    });
-  }
-});
+slow(
+  "an heir of the last release is ready after today's hand-over",
+  needs(LAST_RELEASE),
+  async () => {
+    const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
+    for (const depart of Object.values(DEPARTURES)) {
+      await simulate({ network: { latencyMs: 20 } }, async (world) => {
+        const holder = await startHolder(world, 200);
+        const heir = await enter(await start(world, EXISTING, holder, old));
+        const warnings: string[] = [];
+        heir.db.on('warning', ({ code }) => warnings.push(code));
+        await world.until(() => holder.network.peers().length > 1);
+        await depart(holder);
+        await heir.network.ready({ timeoutMs: 5_000 });
+        assert.deepEqual([heir.settings.size, warnings], [200, []]);
+      });
+    }
+  },
+);
 
 slow('a hand-over for which the last holder has run out of time is no copy', async () => {
   await simulate({}, async (world) => {

@@ -10,6 +10,7 @@ import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { at as entryAt, receiveWrite, twoMembers } from './two-members.ts';
@@ -151,31 +152,35 @@ slow('in a large network, the writer is told when the news of its leave comes la
   assert.equal(creator.conflicts.length, 1);
 });
 
-slow('beside a member of 1.9, a loss is reported, and an update is not', needs('1.9'), async () => {
-  const older = await programOf('1.9');
-  const scripts: [Script, told: string[]][] = [
-    [{ n1: [create], n2: [create] }, ['n1: n2 beat n1']],
-    [{ n1: [create], n2: [set] }, ['n1: n2 beat n1']],
-    [{ before: [create], n3: [set] }, []],
-    [{ before: [create], n3: [set], n2: [set] }, []],
-    [{ n1: [set], n2: [create] }, []],
-  ];
-  for (const [script, expected] of scripts)
-    await simulate({ nodes: 2 }, async (world) => {
-      const told: string[] = [];
-      world.createDb = older.create;
-      await world.spawn();
-      const tables = await Promise.all(world.nodes.map((it) => open(it, LASTING, told)));
-      await apart(world, tables, script);
-      assert.deepEqual(told, expected);
-    });
-});
+slow(
+  'beside a member of the last release, a loss is reported, and an update is not',
+  needs(LAST_RELEASE),
+  async () => {
+    const older = await programOf(LAST_RELEASE);
+    const scripts: [Script, told: string[]][] = [
+      [{ n1: [create], n2: [create] }, ['n1: n2 beat n1']],
+      [{ n1: [create], n2: [set] }, ['n1: n2 beat n1']],
+      [{ before: [create], n3: [set] }, []],
+      [{ before: [create], n3: [set], n2: [set] }, []],
+      [{ n1: [set], n2: [create] }, []],
+    ];
+    for (const [script, expected] of scripts)
+      await simulate({ nodes: 2 }, async (world) => {
+        const told: string[] = [];
+        world.createDb = older.create;
+        await world.spawn();
+        const tables = await Promise.all(world.nodes.map((it) => open(it, LASTING, told)));
+        await apart(world, tables, script);
+        assert.deepEqual(told, expected);
+      });
+  },
+);
 
 slow(
-  'nor is an update of an entry whose id a member of 1.9 has dropped',
-  needs('1.9'),
+  'nor is an update of an entry whose id a member of the last release has dropped',
+  needs(LAST_RELEASE),
   async () => {
-    const older = await programOf('1.9');
+    const older = await programOf(LAST_RELEASE);
     await simulate({ nodes: 2 }, async (world) => {
       const told: string[] = [];
       world.createDb = older.create;

@@ -6,6 +6,7 @@ import { programOf } from '../../../../testkit/released-program.ts';
 import type { Table } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { BareOutboxes } from '../spread/outboxes/bare-outboxes.ts';
@@ -87,10 +88,10 @@ slow(
 );
 
 slow(
-  'a member of 1.9 confirms an overwritten write once it has the winner',
-  needs('1.9'),
+  'a member of the last release confirms an overwritten write once it has the winner',
+  needs(LAST_RELEASE),
   async () => {
-    const { create } = await programOf('1.9');
+    const { create } = await programOf(LAST_RELEASE);
     await withMembers(2, async (world, [a, b]) => {
       world.createDb = create;
       const old = await memberOf(await world.spawn());

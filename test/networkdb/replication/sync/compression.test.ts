@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 
 import { programOf } from '../../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
@@ -76,12 +77,16 @@ test('one answer to several requests uses Brotli only if each of them allows it'
   }
 });
 
-slow('a joiner gets a large table compressed from a member of 1.9', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  await simulate({ seed: 1 }, async (world) => {
-    world.createDb = create;
-    await holderIn(world);
-    world.createDb = undefined;
-    assert.ok((await copy(world, await world.spawn())) < 1 / 3);
-  });
-});
+slow(
+  'a joiner gets a large table compressed from a member of the last release',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    await simulate({ seed: 1 }, async (world) => {
+      world.createDb = create;
+      await holderIn(world);
+      world.createDb = undefined;
+      assert.ok((await copy(world, await world.spawn())) < 1 / 3);
+    });
+  },
+);

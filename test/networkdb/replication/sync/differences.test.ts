@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { programOf } from '../../../../testkit/released-program.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { atMost, costOf } from '../../../support/costs.ts';
 import { seedsUpTo, slow, slowAfterFirst } from '../../../support/slow.ts';
 import { needs } from '../../../support/releases.ts';
@@ -170,9 +171,9 @@ for (const latencyMs of [0.25, 0.05, 1]) {
 
 slow(
   'a rollback and an upgrade under one name, with a file, wait for no offer',
-  needs('1.9'),
+  needs(LAST_RELEASE),
   async () => {
-    const { create } = await programOf('1.9');
+    const { create } = await programOf(LAST_RELEASE);
     await withMembers(
       3,
       async (world, members) => {

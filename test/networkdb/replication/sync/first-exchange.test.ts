@@ -16,7 +16,6 @@ import {
 } from '../../../../src/codec/index.ts';
 import type { TablesOptions } from '../../../../src/networkdb/index.ts';
 import { utf8 } from '../../../../src/networkdb/index.ts';
-import { FEATURES_OF_1_9 } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../../src/runtime/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
@@ -320,10 +319,12 @@ slow('a periodic sync skips a peer that is still receiving a reply', async () =>
 });
 
 test('a peer that joins the network right after its empty reply is asked again without delay', async () => {
-  const cluster = new FakeCluster({ tables: OFF, features: FEATURES_OF_1_9 });
+  const cluster = new FakeCluster({ tables: OFF });
   const [self, peer] = cluster.startAll(['self', 'p']);
   assert.ok(self && peer);
   cluster.clock.runFor(1_000);
+  // The peer misses the questions by packet, and so is asked by stream.
+  cluster.packet = () => undefined;
   const askedForOwn: boolean[] = [];
   cluster.stream = (from, _to, bytes, done) => {
     const { type, data } = decodeGossip(bytes);
@@ -341,7 +342,7 @@ test('a peer that joins the network right after its empty reply is asked again w
       isDone = true;
     },
   });
-  await cluster.sleep(10);
+  await cluster.sleep(200);
   assert.deepEqual([isDone, askedForOwn], [false, [true]]);
   const event = { kind: 'join', time: 500, node: 'p', network: 'prod' } as const;
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));

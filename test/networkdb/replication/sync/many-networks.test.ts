@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import { names } from './scripted-node.ts';
@@ -112,10 +112,10 @@ slow('over real sockets, joins wait for a member that has no room for a connecti
 });
 
 slow(
-  'a member of 1.9 answers the joins of hundreds of networks at once',
-  needs('1.9'),
+  'a member of the last release answers the joins of hundreds of networks at once',
+  needs(LAST_RELEASE),
   async () => {
-    const { NetworkDB: Released } = await loadRelease('1.9');
+    const { NetworkDB: Released } = await loadRelease(LAST_RELEASE);
     await simulate({}, async (world) => {
       const db = await new Promise<NetworkDB>((resolve) => {
         world.start('holder', ({ host, runtime }) =>

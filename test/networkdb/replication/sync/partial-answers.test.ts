@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { asKeyspace, decodeBulkSync, decodeGossip } from '../../../../src/codec/index.ts';
-import { FEATURES_OF_1_9 } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
@@ -56,9 +55,9 @@ test('an answer that is repeated for a restarted joiner ignores the checksums of
   ]);
 });
 
-/** `b` has written to a second network, and nothing tells `a` that `b` is on it. Members of 1.9 are asked by stream. */
+/** `b` has written to a second network, and nothing tells `a` that `b` is on it. Packets are lost, so it is asked by stream. */
 function unknownMember() {
-  const cluster = new FakeCluster({ features: FEATURES_OF_1_9, tables, delayMs: 10 });
+  const cluster = new FakeCluster({ tables, delayMs: 10 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
   cluster.packet = () => undefined;
   cluster.partition(['b']);
@@ -71,7 +70,7 @@ function unknownMember() {
   const join = async (network = 'second'): Promise<unknown> => {
     let seen: unknown;
     a.engine.joinNetwork(network, { done: () => (seen = view(a, network)) });
-    await cluster.sleep(100);
+    await cluster.sleep(400);
     return seen;
   };
   return { cluster, a, b, join };

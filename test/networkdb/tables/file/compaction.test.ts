@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { programOf } from '../../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { bytes, utf8 } from '../../../../src/index.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
@@ -120,26 +121,30 @@ test('a start removes the unfinished file of a crashed rewrite, unless another p
   }
 });
 
-slow('processes of 1.9 and of today take turns with one file', needs('1.9'), async () => {
-  const { create } = await programOf('1.9');
-  const values = ['', 'ü', 'Zoë "表" 😀\n'.repeat(30), 'x'.repeat(20_000)];
-  await simulate({ seed: 1 }, async (world) => {
-    const files = new MemoryFiles();
-    const written = new Map<string, string>();
-    for (const [turn, createDb] of [create, undefined, undefined, create].entries()) {
-      world.createDb = createDb;
-      const { network, node, warnings } = await memberOf(
-        await world.spawn({ files, config: { tables: { file: PATH } } }),
-      );
-      const table = network.table('sessions', utf8(), { lifetime: 'network', ttlMs: 3_600_000 });
-      for (const [key, value] of written) assert.equal(table.get(key), value);
-      for (const [at, value] of values.entries()) {
-        table.set(`${turn}-${at}`, value);
-        written.set(`${turn}-${at}`, value);
+slow(
+  'processes of the last release and of today take turns with one file',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    const values = ['', 'ü', 'Zoë "表" 😀\n'.repeat(30), 'x'.repeat(20_000)];
+    await simulate({ seed: 1 }, async (world) => {
+      const files = new MemoryFiles();
+      const written = new Map<string, string>();
+      for (const [turn, createDb] of [create, undefined, undefined, create].entries()) {
+        world.createDb = createDb;
+        const { network, node, warnings } = await memberOf(
+          await world.spawn({ files, config: { tables: { file: PATH } } }),
+        );
+        const table = network.table('sessions', utf8(), { lifetime: 'network', ttlMs: 3_600_000 });
+        for (const [key, value] of written) assert.equal(table.get(key), value);
+        for (const [at, value] of values.entries()) {
+          table.set(`${turn}-${at}`, value);
+          written.set(`${turn}-${at}`, value);
+        }
+        await world.sleep(1_000);
+        await node.close();
+        assert.deepEqual(warnings, []);
       }
-      await world.sleep(1_000);
-      await node.close();
-      assert.deepEqual(warnings, []);
-    }
-  });
-});
+    });
+  },
+);

@@ -26,7 +26,7 @@ test('a join ends once, when all flushers that it promised to have answered', ()
   assert.deepEqual(joiner.sent(), ['closing to a by packet', 'closing to b by packet']);
   joiner.byPacket('a', 'caughtUp');
   assert.equal(join.ends, 0);
-  joiner.byLink('b', 'caughtUp');
+  joiner.byLink('b', 'caughtUp', 'prod', 1);
   assert.equal(join.ends, 1);
   joiner.clock.runFor(5_000);
   assert.deepEqual([join.ends, joiner.sent()], [1, []]);
@@ -56,7 +56,7 @@ test('a flusher that asks gets a promise during the sync, and never afterwards',
   join.endSync();
   assert.deepEqual(joiner.sent(), ['joining to a by link', 'closing to a by link']);
   joiner.byLink('b', 'ask');
-  joiner.byLink('a', 'caughtUp');
+  joiner.byLink('a', 'caughtUp', 'prod', 1);
   joiner.byLink('c', 'ask');
   assert.deepEqual([join.ends, joiner.sent()], [1, ['joined to b by link', 'joined to c by link']]);
 });

@@ -1,11 +1,11 @@
-// Tables in a cluster of today's members and real members of 1.9.
+// Tables in a cluster of today's members and real members of the last release.
 import assert from 'node:assert/strict';
 
 import type { Network, Table } from '../../../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../../../src/networkdb/index.ts';
 import type { SimProcess, World } from '../../../../../src/simulator/index.ts';
 import { simulate } from '../../../../../src/simulator/index.ts';
-import { loadRelease } from '../../../../../testkit/released.ts';
+import { LAST_RELEASE, loadRelease } from '../../../../../testkit/released.ts';
 import { needs } from '../../../../support/releases.ts';
 import { slow } from '../../../../support/slow.ts';
 
@@ -37,9 +37,9 @@ async function start(
 
 slow(
   'a rolling upgrade under load loses no write, and each flush names true holders',
-  needs('1.9'),
+  needs(LAST_RELEASE),
   async () => {
-    const { NetworkDB: Old } = await loadRelease('1.9');
+    const { NetworkDB: Old } = await loadRelease(LAST_RELEASE);
     await simulate({ seed: 1 }, async (world) => {
       const replicas: Replica[] = [];
       for (let at = 0; at < 3; at += 1)
@@ -78,10 +78,10 @@ slow(
 );
 
 slow(
-  'a member of 1.9 is named as a holder of a rewritten key only once it has the key',
-  needs('1.9'),
+  'a member of the last release is named as a holder of a rewritten key only once it has the key',
+  needs(LAST_RELEASE),
   async () => {
-    const { NetworkDB: Old } = await loadRelease('1.9');
+    const { NetworkDB: Old } = await loadRelease(LAST_RELEASE);
     await simulate({ seed: 1 }, async (world) => {
       const old = await start(world, Old, 'old');
       const current = await start(world, NetworkDB, 'new', old);
@@ -97,15 +97,19 @@ slow(
   },
 );
 
-slow('a member that leaves hands a burst to a member of 1.9', needs('1.9'), async () => {
-  const { NetworkDB: Old } = await loadRelease('1.9');
-  await simulate({ seed: 1 }, async (world) => {
-    const old = await start(world, Old, 'old');
-    const current = await start(world, NetworkDB, 'new', old);
-    await world.sleep(1_000);
-    for (let at = 0; at < 3_000; at += 1) current.table.set(`key-${at}`, 'x'.repeat(100));
-    current.table.set('large', 'x'.repeat(300_000));
-    await current.db.leave();
-    assert.equal(old.table.size, 3_001);
-  });
-});
+slow(
+  'a member that leaves hands a burst to a member of the last release',
+  needs(LAST_RELEASE),
+  async () => {
+    const { NetworkDB: Old } = await loadRelease(LAST_RELEASE);
+    await simulate({ seed: 1 }, async (world) => {
+      const old = await start(world, Old, 'old');
+      const current = await start(world, NetworkDB, 'new', old);
+      await world.sleep(1_000);
+      for (let at = 0; at < 3_000; at += 1) current.table.set(`key-${at}`, 'x'.repeat(100));
+      current.table.set('large', 'x'.repeat(300_000));
+      await current.db.leave();
+      assert.equal(old.table.size, 3_001);
+    });
+  },
+);
