@@ -1,4 +1,4 @@
-import type { WireName } from '../../src/memberlist/public.ts';
+import type { WireName } from '../../src/cluster/public.ts';
 import type { Table } from '../../src/networkdb/index.ts';
 import { NetworkDB } from '../../src/networkdb/index.ts';
 import { NETWORK, nodeName, TABLE } from '../framework/workload.ts';

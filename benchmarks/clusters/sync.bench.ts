@@ -1,4 +1,4 @@
-import type { WireName } from '../../src/memberlist/public.ts';
+import type { WireName } from '../../src/cluster/public.ts';
 import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';

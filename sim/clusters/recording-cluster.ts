@@ -1,5 +1,5 @@
 import type { MemberlistOptions, RuntimeOptions } from '../../src/memberlist/index.ts';
-import { Memberlist } from '../../src/memberlist/index.ts';
+import { Memberlist } from '../../src/cluster/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';

@@ -3,25 +3,25 @@ import {
   FIRST_REQUEST_TOKEN,
   isRetiring,
   isUnderWay,
-} from '../../src/memberlist/key-state/key-message.ts';
+} from '../../src/cluster/key-state/key-message.ts';
 import {
   decryptingKeys,
   includesKey,
   operatorKeys,
   primaryKey,
-} from '../../src/memberlist/key-state/state.ts';
-import { holdsUpRetirement, retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
+} from '../../src/cluster/key-state/state.ts';
+import { holdsUpRetirement, retirementKey } from '../../src/cluster/key-state/on-rotation.ts';
 import {
   newsSeals,
   otherStepSeals,
   requestSeals,
   stepSeal,
-} from '../../src/memberlist/key-state/outgoing.ts';
+} from '../../src/cluster/key-state/outgoing.ts';
 import type { Model } from './model.ts';
 import { Violation } from './model.ts';
 
 /*
- * The exchanges of messages that the timers in `src/memberlist/keys/` start, without the timers.
+ * The exchanges of messages that the timers in `src/cluster/keys/` start, without the timers.
  */
 
 /** The sender and the receiver of an exchange. */

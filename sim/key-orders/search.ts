@@ -1,11 +1,11 @@
-import { isUnderWay } from '../../src/memberlist/key-state/key-message.ts';
+import { isUnderWay } from '../../src/cluster/key-state/key-message.ts';
 import {
   targetKey,
   includesKey,
   isRevoked,
   usableKeys,
-} from '../../src/memberlist/key-state/state.ts';
-import { retirementKey } from '../../src/memberlist/key-state/on-rotation.ts';
+} from '../../src/cluster/key-state/state.ts';
+import { retirementKey } from '../../src/cluster/key-state/on-rotation.ts';
 import { ask, calm, sendStep, stepSeals, tell } from './exchanges.ts';
 import type { Rules, Way } from './model.ts';
 import { Model, named, Violation } from './model.ts';
@@ -25,7 +25,7 @@ import { Model, named, Violation } from './model.ts';
  * Every other message is lost. From each state, the search then lets all messages arrive, and checks the result.
  *
  * It leaves out messages that arrive late, rollbacks, rotations to a given key, members of earlier releases, and a
- * thief that does more than record traffic and ask. The campaign and `test/memberlist/keys/` sample those.
+ * thief that does more than record traffic and ask. The campaign and `test/cluster/keys/` sample those.
  */
 
 /** Parameters of a search. */

@@ -1,5 +1,6 @@
 import type { UserDelegate } from '../../src/memberlist/index.ts';
-import { BroadcastQueue, Memberlist } from '../../src/memberlist/index.ts';
+import { Memberlist } from '../../src/cluster/index.ts';
+import { BroadcastQueue } from '../../src/memberlist/index.ts';
 import type { OnProgress } from '../framework/progress.ts';
 import { ignoreProgress } from '../framework/progress.ts';
 import type { HostsOptions } from './hosts.ts';

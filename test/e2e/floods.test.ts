@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
-import { Memberlist } from '../../src/memberlist/index.ts';
+import { Memberlist } from '../../src/cluster/index.ts';
 import { wireOf } from '../fuzz/wires.ts';
 import { slow } from '../support/slow.ts';
 

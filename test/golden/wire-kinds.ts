@@ -57,8 +57,8 @@ import {
   splitCompound,
   wrapGossip,
 } from '../../src/codec/index.ts';
-import { decodeKeyBody, encodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
+import { decodeKeyBody, encodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
+import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
 import { encodeCapabilities } from '../../src/networkdb/index.ts';
 import { decodeCapabilities } from '../../testkit/capabilities.ts';
 

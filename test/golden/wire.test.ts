@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
-import { decodeKeyBody } from '../../src/memberlist/key-state/key-body.ts';
+import { decodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
 import { slow } from '../support/slow.ts';
 import { fromHex, toHex } from './values.ts';
 import { WIRE_KINDS, wireKind } from './wire-kinds.ts';

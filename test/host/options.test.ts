@@ -11,7 +11,7 @@ import { Gateway, serveAgents } from '../../src/add-ons/gateway/index.ts';
 import { listen } from '../../src/add-ons/http/index.ts';
 import { bytes, joinCluster, json, protobuf } from '../../src/index.ts';
 import { kubernetes } from '../../src/coordination/kubernetes/index.ts';
-import type { Memberlist } from '../../src/memberlist/public.ts';
+import type { Memberlist } from '../../src/cluster/public.ts';
 import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { registry } from '../../src/add-ons/registry/index.ts';
 import { createMemoryRuntime, simulate, VirtualClock } from '../../src/simulator/index.ts';

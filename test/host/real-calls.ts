@@ -11,7 +11,7 @@ import type { Network } from '../../src/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../src/index.ts';
 import { NetworkStore } from '../../src/drivers/keyv/index.ts';
 import { kubernetes } from '../../src/coordination/kubernetes/index.ts';
-import { Memberlist } from '../../src/memberlist/public.ts';
+import { Memberlist } from '../../src/cluster/public.ts';
 import { NetworkThrottlerStorage } from '../../src/drivers/nestjs-throttler/index.ts';
 import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { registry } from '../../src/add-ons/registry/index.ts';

@@ -7,8 +7,8 @@ import type { Agent, AgentSocket, AgentSocketClass } from '../../src/add-ons/age
 import { ambientPorts } from '../../src/add-ons/agent/ports.ts';
 import type { Network, NetworkDBOptions, RuntimeOptions } from '../../src/index.ts';
 import { NetworkDB } from '../../src/index.ts';
-import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/public.ts';
-import { Memberlist } from '../../src/memberlist/public.ts';
+import type { MemberlistDelegates, MemberlistOptions } from '../../src/cluster/public.ts';
+import { Memberlist } from '../../src/cluster/public.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { registry } from '../../src/add-ons/registry/index.ts';
 import { sessionStore } from '../../src/drivers/express-session/index.ts';
-import type { Memberlist } from '../../src/memberlist/public.ts';
+import type { Memberlist } from '../../src/cluster/public.ts';
 import { NetworkPubSub } from '../../src/drivers/graphql-subscriptions/index.ts';
 import { bytes } from '../../src/index.ts';
 import { slowAfterFirst } from '../support/slow.ts';

@@ -95,7 +95,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'packets to one member': [['memberlist/gossip/gossip', 'paced by packets per member']],
   // All refused members join.
   'inbound streams, without open links and queries': [
-    ['memberlist/join/join', 'busy or at its stream limit'],
+    ['cluster/join/join', 'busy or at its stream limit'],
   ],
   // The next request is served, and the members agree.
   'memory of incoming requests': [
@@ -106,7 +106,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   // After the flood, a message that is 30 s old is accepted.
   'packets remembered against replays': [['memberlist/replay-guard', 'a full nonce cache']],
   // The refused client gets its answer.
-  'A node answers 16 queries at once': [['memberlist/queries/queries', 'at most sixteen queries']],
+  'A node answers 16 queries at once': [['cluster/queries/queries', 'at most sixteen queries']],
   // The agent connects again.
   'heartbeats, states and rejected requests': [[GUARDS, 'too many heartbeats or states']],
   // The agents get the view and later changes.

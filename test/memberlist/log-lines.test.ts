@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { encodeCompound } from '../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
-import { Memberlist } from '../../src/memberlist/index.ts';
+import { Memberlist } from '../../src/cluster/index.ts';
 import { hostToBytes } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';

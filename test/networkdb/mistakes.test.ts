@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { NetworkDBOptions } from '../../src/index.ts';
 import { joinCluster, NetworkDB } from '../../src/index.ts';
-import { Memberlist } from '../../src/memberlist/index.ts';
+import { Memberlist } from '../../src/cluster/index.ts';
 import { resolveNetworkDBConfig } from '../../src/networkdb/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 

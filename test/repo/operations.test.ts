@@ -19,7 +19,7 @@ const pages = readFiles(
   ['.md'],
 );
 const doc = { path: 'docs/operations', text: pages.map((page) => page.text).join('\n') };
-const sources = readFiles(['src/memberlist', 'src/networkdb'], ['.ts']);
+const sources = readFiles(['src/memberlist', 'src/cluster', 'src/networkdb'], ['.ts']);
 
 /** A row that ends in a star matches every name with that prefix. */
 function covers(row: string, name: string): boolean {

@@ -58,6 +58,8 @@ test('an import that breaks the layers or bypasses index.ts is found', () => {
     ['src/memberlist/a.ts', "import { x } from '../codec/label.ts';"],
     ['src/memberlist/a.ts', "import type { X } from '../networkdb/index.ts';"],
     ['src/memberlist/a.ts', "type X = import('../networkdb/index.ts').X;"],
+    ['src/memberlist/a.ts', "import type { X } from '../cluster/index.ts';"],
+    ['src/cluster/a.ts', "import { x } from '../memberlist/probe/probe.ts';"],
     ['src/networkdb/a.ts', "const x = await import('../simulator/index.ts');"],
     ['src/networkdb/a.ts', "import { x } from '../runtime/node/clock.ts';"],
     ['src/networkdb/a.ts', "import { x } from '../index.ts';"],
@@ -92,7 +94,7 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
-const ORDERED = ['memberlist', 'networkdb', 'networkdb/replication', ...GROUPS];
+const ORDERED = ['memberlist', 'cluster', 'networkdb', 'networkdb/replication', ...GROUPS];
 
 for (const layer of ORDERED.map((name) => `src/${name}`)) {
   test(`the folders of ${layer} import each other in one direction`, () => {

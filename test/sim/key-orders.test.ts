@@ -5,8 +5,8 @@ import { calm, sendStep, stepSeals } from '../../sim/key-orders/exchanges.ts';
 import type { Rules, Way } from '../../sim/key-orders/model.ts';
 import { Model, named, WAYS } from '../../sim/key-orders/model.ts';
 import { searchKeyOrders } from '../../sim/key-orders/search.ts';
-import { usableKeys } from '../../src/memberlist/key-state/state.ts';
-import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
+import { usableKeys } from '../../src/cluster/key-state/state.ts';
+import { nextKeys } from '../../src/cluster/key-state/next-keys.ts';
 import { slow } from '../support/slow.ts';
 
 function assertHolds(way: Way, members: number, depth: number): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Memberlist } from '../../src/memberlist/public.ts';
+import { Memberlist } from '../../src/cluster/public.ts';
 import { json, NetworkDB } from '../../src/networkdb/index.ts';
 import type { StateError } from '../../src/runtime/index.ts';
 import type { SimulationResult, World } from '../../src/simulator/index.ts';

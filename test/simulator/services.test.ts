@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Memberlist } from '../../src/memberlist/index.ts';
+import { Memberlist } from '../../src/cluster/index.ts';
 import { json, NetworkDB } from '../../src/networkdb/index.ts';
 import type { CheckError, SimProcess, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeCompound, MAX_INFLATED_PACKET_BYTES, MESSAGE_TYPE } from '../../src/codec/index.ts';
-import { MemberComponents } from '../../src/memberlist/components.ts';
+import { MemberComponents } from '../../src/cluster/components.ts';
 import { resolvePorts } from '../../src/memberlist/config/ports.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';

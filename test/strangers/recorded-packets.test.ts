@@ -2,7 +2,7 @@
 // would use up the gossip that piggybacks on acks, and amplify traffic.
 import assert from 'node:assert/strict';
 
-import type { Memberlist } from '../../src/memberlist/index.ts';
+import type { Memberlist } from '../../src/cluster/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';

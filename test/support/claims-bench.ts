@@ -1,5 +1,5 @@
 import type { AliveMessage, DeadMessage, SuspectMessage } from '../../src/codec/index.ts';
-import { MemberComponents } from '../../src/memberlist/components.ts';
+import { MemberComponents } from '../../src/cluster/components.ts';
 import { resolvePorts } from '../../src/memberlist/config/ports.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';

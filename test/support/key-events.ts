@@ -1,15 +1,15 @@
 import type { RingKey } from '../../src/codec/index.ts';
 import { ringKeyOf, toHex } from '../../src/codec/index.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
-import { FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
-import type { KeyState, Moment } from '../../src/memberlist/key-state/state.ts';
-import { NO_KEYS } from '../../src/memberlist/key-state/state.ts';
-import type { KeyEvent, Outcome } from '../../src/memberlist/key-state/next-keys.ts';
-import { nextKeys } from '../../src/memberlist/key-state/next-keys.ts';
-import { keyMessageOf, storedOf } from '../../src/memberlist/key-state/outgoing.ts';
-import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
-import { isPlainList } from '../../src/memberlist/key-state/stored-keys.ts';
-import { parseKeyFile } from '../../src/memberlist/keys/key-file-text.ts';
+import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
+import { FIRST_REQUEST_TOKEN } from '../../src/cluster/key-state/key-message.ts';
+import type { KeyState, Moment } from '../../src/cluster/key-state/state.ts';
+import { NO_KEYS } from '../../src/cluster/key-state/state.ts';
+import type { KeyEvent, Outcome } from '../../src/cluster/key-state/next-keys.ts';
+import { nextKeys } from '../../src/cluster/key-state/next-keys.ts';
+import { keyMessageOf, storedOf } from '../../src/cluster/key-state/outgoing.ts';
+import type { StoredKeys } from '../../src/cluster/key-state/stored-keys.ts';
+import { isPlainList } from '../../src/cluster/key-state/stored-keys.ts';
+import { parseKeyFile } from '../../src/cluster/keys/key-file-text.ts';
 
 /* Builds the keys of a member from events, without a network or timers. A member is one of three, unless it is alone. */
 

@@ -1,10 +1,10 @@
 import type { RingKey } from '../../src/codec/index.ts';
 import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
-import type { KeyMessage } from '../../src/memberlist/key-state/key-message.ts';
-import { answersRequest, FIRST_REQUEST_TOKEN } from '../../src/memberlist/key-state/key-message.ts';
-import { targetKey, operatorKeys, usableKeys } from '../../src/memberlist/key-state/state.ts';
-import type { StoredKeys } from '../../src/memberlist/key-state/stored-keys.ts';
-import { KeyStore } from '../../src/memberlist/keys/key-store.ts';
+import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
+import { answersRequest, FIRST_REQUEST_TOKEN } from '../../src/cluster/key-state/key-message.ts';
+import { targetKey, operatorKeys, usableKeys } from '../../src/cluster/key-state/state.ts';
+import type { StoredKeys } from '../../src/cluster/key-state/stored-keys.ts';
+import { KeyStore } from '../../src/cluster/keys/key-store.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
 /*

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../src/codec/index.ts';
 import { isKeyMessage, KeyMessageCodec, NO_BYTES, ringKeyOf } from '../../src/codec/index.ts';
-import { decodeKeyBody, isKeyBody } from '../../src/memberlist/key-state/key-body.ts';
+import { decodeKeyBody, isKeyBody } from '../../src/cluster/key-state/key-body.ts';
 
 /** Opens every key datagram of a simulated network, and notices keys in them that must never be sent. */
 export class Wiretap {

@@ -1,5 +1,5 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
-import type { JoinAttempt, Memberlist } from '../../../src/memberlist/index.ts';
+import type { JoinAttempt, Memberlist } from '../../../src/cluster/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { losing } from '../../framework/loss.ts';
 import type { Told } from '../history/events.ts';

@@ -1,5 +1,5 @@
 import { encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { EntryAddress } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';

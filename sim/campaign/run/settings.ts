@@ -1,4 +1,5 @@
-import type { Profile, WireName } from '../../../src/memberlist/index.ts';
+import type { WireName } from '../../../src/cluster/index.ts';
+import type { Profile } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableRoute } from '../../../src/networkdb/index.ts';
 import type { Release } from '../../../testkit/released-program.ts';
 import type { Size } from '../large/thresholds.ts';

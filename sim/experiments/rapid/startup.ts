@@ -1,4 +1,4 @@
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { hostOfPlace, nameOfPlace } from '../../clusters/recording-cluster.ts';

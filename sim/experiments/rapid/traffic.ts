@@ -1,4 +1,4 @@
-import type { Memberlist } from '../../../src/memberlist/index.ts';
+import type { Memberlist } from '../../../src/cluster/index.ts';
 import { mean, quantile } from '../../../testkit/report/statistics.ts';
 
 /** Kilobytes per second and process, packets and streams together. */

@@ -1,4 +1,4 @@
-import type { JoinTarget, Seeds, Seeker } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeds, Seeker } from '../../cluster/index.ts';
 import { ConfigError, StateError, withheld } from '../../runtime/index.ts';
 import { nodeEnvironment } from '../../runtime/node/index.ts';
 import { etcdSeeds } from './etcd-urls.ts';

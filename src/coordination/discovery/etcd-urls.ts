@@ -1,5 +1,5 @@
 import type { Etcd, HeartbeatOptions } from '../etcd/index.ts';
-import type { Seeds } from '../../memberlist/index.ts';
+import type { Seeds } from '../../cluster/index.ts';
 import { ConfigError, withheld } from '../../runtime/index.ts';
 import { readText } from './file.ts';
 

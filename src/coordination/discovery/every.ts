@@ -1,5 +1,5 @@
-import type { JoinTarget, Seeds } from '../../memberlist/index.ts';
-import { originOf, withOrigin } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeds } from '../../cluster/index.ts';
+import { originOf, withOrigin } from '../../cluster/index.ts';
 import { readThrown, StateError, Validator, within } from '../../runtime/index.ts';
 
 /**

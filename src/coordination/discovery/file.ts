@@ -1,5 +1,5 @@
-import type { JoinTarget, Seeker, Seeds } from '../../memberlist/index.ts';
-import { withOrigin } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeker, Seeds } from '../../cluster/index.ts';
+import { withOrigin } from '../../cluster/index.ts';
 import { checkFields, StateError, TransportError } from '../../runtime/index.ts';
 import { nodeFiles } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';

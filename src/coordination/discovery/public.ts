@@ -11,4 +11,4 @@ export type { FileOptions } from './file.ts';
 export { file } from './file.ts';
 export type { SrvOptions } from './srv.ts';
 export { srv } from './srv.ts';
-export type { Seeds, Seeker } from '../../memberlist/index.ts';
+export type { Seeds, Seeker } from '../../cluster/index.ts';

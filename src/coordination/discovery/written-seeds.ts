@@ -1,5 +1,5 @@
-import type { Seeker } from '../../memberlist/index.ts';
-import { parseJoinTarget, seedMistake } from '../../memberlist/index.ts';
+import type { Seeker } from '../../cluster/index.ts';
+import { parseJoinTarget, seedMistake } from '../../cluster/index.ts';
 import { excerpt } from '../../runtime/index.ts';
 
 /** One entry of a seed list in text form. */

@@ -10,7 +10,7 @@ import {
   runLocked,
   Tasks,
 } from '../leadership/index.ts';
-import type { Seeds } from '../../memberlist/index.ts';
+import type { Seeds } from '../../cluster/index.ts';
 import type { LooseOptions } from '../../runtime/index.ts';
 import {
   checkFields,

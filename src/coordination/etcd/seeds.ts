@@ -1,6 +1,6 @@
 import { isAborted } from '../leadership/index.ts';
-import type { JoinTarget, Seeds, Seeker } from '../../memberlist/index.ts';
-import { parseJoinTarget, withOrigin } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeds, Seeker } from '../../cluster/index.ts';
+import { parseJoinTarget, withOrigin } from '../../cluster/index.ts';
 import { formatAddress, randomFraction, sleep, utf8 } from '../../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { COMPARE } from './grpc/api.ts';

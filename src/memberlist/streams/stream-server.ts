@@ -8,8 +8,8 @@ import type {
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, isInternalError, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
-import type { KeysContext } from '../keys/key-manager.ts';
-import { keyDatagramReader } from '../keys/key-stream.ts';
+import type { KeysContext } from '../delegates/key-hooks.ts';
+import { keyDatagramReader } from './key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
 import { isRefusalNotice } from './cli-refusal-notice.ts';
 import { withoutPrefix } from './other-service-prefix.ts';

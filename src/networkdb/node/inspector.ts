@@ -1,4 +1,5 @@
-import type { MemberInternals, RecordWatcher } from '../../memberlist/index.ts';
+import type { MemberInternals } from '../../cluster/index.ts';
+import type { RecordWatcher } from '../../memberlist/index.ts';
 import type { Waiters } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { TableEngine } from './engine/engine.ts';

@@ -1,4 +1,4 @@
-import type { LimitUse } from '../../memberlist/index.ts';
+import type { LimitUse } from '../../cluster/index.ts';
 import type { Memory } from '../../runtime/index.ts';
 import { SIMULATED_MEMORY } from '../../runtime/index.ts';
 import type { Uses } from './context.ts';

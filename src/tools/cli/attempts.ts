@@ -1,5 +1,5 @@
 import type { MemberlistOptions, RuntimeOptions } from '../../memberlist/index.ts';
-import { QueryClient } from '../../memberlist/index.ts';
+import { QueryClient } from '../../cluster/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
 
 /**

@@ -1,14 +1,9 @@
 import type { WireName } from '../../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../../codec/index.ts';
-import type {
-  JoinTarget,
-  ListedNode,
-  MemberQueries,
-  Ports,
-  QueryClient,
-  RuntimeOptions,
-} from '../../memberlist/index.ts';
-import { resolveJoinTarget, resolvePorts, tooOldText } from '../../memberlist/index.ts';
+import type { JoinTarget, ListedNode, MemberQueries, QueryClient } from '../../cluster/index.ts';
+import type { Ports, RuntimeOptions } from '../../memberlist/index.ts';
+import { resolveJoinTarget } from '../../cluster/index.ts';
+import { resolvePorts, tooOldText } from '../../memberlist/index.ts';
 import { kindOf } from '../../networkdb/index.ts';
 import type { Address, Terminal } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';

@@ -1,4 +1,4 @@
-import type { MemberQueries } from '../../memberlist/index.ts';
+import type { MemberQueries } from '../../cluster/index.ts';
 import { GossipError } from '../../runtime/index.ts';
 import { Failure } from './failure.ts';
 

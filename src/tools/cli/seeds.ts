@@ -1,6 +1,7 @@
 import { every, namesSeeds, openEtcd, sourcesIn } from '../../coordination/discovery/index.ts';
-import type { JoinTarget, PortRange, Seeds, Seeker } from '../../memberlist/index.ts';
-import { hasPort, parseJoinTarget } from '../../memberlist/index.ts';
+import type { JoinTarget, Seeds, Seeker } from '../../cluster/index.ts';
+import type { PortRange } from '../../memberlist/index.ts';
+import { hasPort, parseJoinTarget } from '../../cluster/index.ts';
 import { SEEDS_VARIABLE } from '../../memberlist/index.ts';
 import { DEFAULT_PORTS, readPorts } from '../../networkdb/index.ts';
 import type { Terminal } from '../../runtime/index.ts';

@@ -1,4 +1,4 @@
-import type { ListedNode } from '../../memberlist/index.ts';
+import type { ListedNode } from '../../cluster/index.ts';
 import type { FlushLine } from '../../networkdb/index.ts';
 import type { Answered } from '../survey/index.ts';
 import { canAnswer, collect, counted, field, isPresent, named } from '../survey/index.ts';

@@ -1,4 +1,4 @@
-import type { MemberQueries } from '../../memberlist/index.ts';
+import type { MemberQueries } from '../../cluster/index.ts';
 
 /*
  * Keeps the keys of entries off a page without `showValues`, because a key can be the id of a session. Members name keys

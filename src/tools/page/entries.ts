@@ -1,4 +1,5 @@
-import type { MemberQueries, Query } from '../../memberlist/index.ts';
+import type { MemberQueries } from '../../cluster/index.ts';
+import type { Query } from '../../memberlist/index.ts';
 import { StateError, utf8Length } from '../../runtime/index.ts';
 import type { Answered, FoundLine, Survey } from '../survey/index.ts';
 import { answeredOf, collect, field } from '../survey/index.ts';

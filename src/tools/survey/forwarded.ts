@@ -1,11 +1,6 @@
-import type {
-  AnswerLine,
-  ListedNode,
-  MemberQueries,
-  NodeLine,
-  PingLine,
-} from '../../memberlist/index.ts';
-import { listedNode } from '../../memberlist/index.ts';
+import type { ListedNode, MemberQueries, NodeLine, PingLine } from '../../cluster/index.ts';
+import type { AnswerLine } from '../../memberlist/index.ts';
+import { listedNode } from '../../cluster/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { collect } from './asking.ts';

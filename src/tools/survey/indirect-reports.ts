@@ -1,4 +1,4 @@
-import type { MemberQueries } from '../../memberlist/index.ts';
+import type { MemberQueries } from '../../cluster/index.ts';
 import { collect, MAX_NAMED } from './asking.ts';
 import { isUnasked } from './verdict/reach.ts';
 import type { Status } from './status.ts';

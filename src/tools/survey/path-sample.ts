@@ -1,4 +1,4 @@
-import type { MemberQueries } from '../../memberlist/index.ts';
+import type { MemberQueries } from '../../cluster/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
 import { groupBy } from './asking.ts';
 import type { Pair, Route } from './paths.ts';

@@ -1,4 +1,4 @@
-import type { MemberQueries, PathLine } from '../../memberlist/index.ts';
+import type { MemberQueries, PathLine } from '../../cluster/index.ts';
 import { groupBy, linesOf, mapSome } from './asking.ts';
 import type { Survey, Surveyed } from './surveyed.ts';
 import { groupNumbers, hasOtherKey, isPresent } from './surveyed.ts';

@@ -1,5 +1,6 @@
-import type { ListedNode, MemberQueries } from '../../memberlist/index.ts';
-import { isClosedPort, isRejection, parseJoinTarget } from '../../memberlist/index.ts';
+import type { ListedNode, MemberQueries } from '../../cluster/index.ts';
+import { parseJoinTarget } from '../../cluster/index.ts';
+import { isClosedPort, isRejection } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError, namesChecksum, sameAddress } from '../../runtime/index.ts';
 import { collect, groupBy, mapSome } from './asking.ts';

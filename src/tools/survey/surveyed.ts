@@ -1,4 +1,4 @@
-import type { ListedNode } from '../../memberlist/index.ts';
+import type { ListedNode } from '../../cluster/index.ts';
 import { kindOf } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { groupBy } from './asking.ts';

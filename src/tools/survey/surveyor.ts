@@ -1,4 +1,4 @@
-import type { ListedNode, MemberQueries } from '../../memberlist/index.ts';
+import type { ListedNode, MemberQueries } from '../../cluster/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError } from '../../runtime/index.ts';
 import { IndirectReports } from './indirect-reports.ts';

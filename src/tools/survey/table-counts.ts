@@ -1,4 +1,4 @@
-import type { MemberQueries } from '../../memberlist/index.ts';
+import type { MemberQueries } from '../../cluster/index.ts';
 import type { TableLine } from '../../networkdb/index.ts';
 import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';

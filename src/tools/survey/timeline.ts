@@ -1,4 +1,4 @@
-import type { EventLine, MemberQueries } from '../../memberlist/index.ts';
+import type { EventLine, MemberQueries } from '../../cluster/index.ts';
 import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { number, optional, shape, text } from './fields.ts';

@@ -12,7 +12,7 @@ import { NetworkDB } from '../../../src/index.ts';
 import type { Resolver } from '../../../src/runtime/index.ts';
 import { isOutage, TransportError } from '../../../src/runtime/index.ts';
 import { serverResolver } from '../../../src/runtime/node/index.ts';
-import { originOf } from '../../../src/memberlist/index.ts';
+import { originOf } from '../../../src/cluster/index.ts';
 import { answerTo, NameServer } from '../../support/ports/name-server.ts';
 import { Asking } from '../../../testkit/peers/seeker.ts';
 

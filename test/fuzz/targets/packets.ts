@@ -17,8 +17,8 @@ import {
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
-import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/key-state/key-body.ts';
-import { NO_ROTATION } from '../../../src/memberlist/key-state/key-message.ts';
+import { decodeKeyBody, encodeKeyBody } from '../../../src/cluster/key-state/key-body.ts';
+import { NO_ROTATION } from '../../../src/cluster/key-state/key-message.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';
 import { PACKET_MESSAGES, joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';

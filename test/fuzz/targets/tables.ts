@@ -31,7 +31,7 @@ import {
   wrapGossip,
   WRITES_KIND,
 } from '../../../src/codec/index.ts';
-import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
+import { parseJoinTarget } from '../../../src/cluster/join/join-targets.ts';
 import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import { expiredStubOf } from '../../../src/networkdb/store/expired-stubs.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';

@@ -1,4 +1,4 @@
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { Listener, MemberEventMap, MemberlistOptions } from '../../../src/memberlist/index.ts';
 import type { Fields, NodeOptions, PeerEvent, Request } from './lines.ts';
 

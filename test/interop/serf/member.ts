@@ -1,4 +1,4 @@
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 import type { Tags } from './messages.ts';
 import { encodeTags } from './messages.ts';

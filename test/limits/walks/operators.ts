@@ -6,7 +6,8 @@ import {
   LAST_LINE,
 } from '../../../src/tools/cli/import-export/export-format.ts';
 import { toHex } from '../../../src/codec/index.ts';
-import type { AnswerLine, MemberQueries } from '../../../src/memberlist/index.ts';
+import type { MemberQueries } from '../../../src/cluster/index.ts';
+import type { AnswerLine } from '../../../src/memberlist/index.ts';
 import { startCommand } from '../../support/command.ts';
 import type { Member, Scene, Walks } from '../scene.ts';
 import { keys, MIB } from '../scene.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { Address } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/config/config.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { Transport } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';

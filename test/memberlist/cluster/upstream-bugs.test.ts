@@ -3,7 +3,8 @@ import { test } from 'node:test';
 
 import { chooseAdvertiseHost } from '../../../src/memberlist/config/choose-address.ts';
 import { BroadcastQueue } from '../../../src/memberlist/queues/broadcast-queue.ts';
-import { Memberlist, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
+import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';

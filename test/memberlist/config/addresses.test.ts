@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { chooseBindHost } from '../../../src/memberlist/config/choose-address.ts';
-import type { Memberlist, MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
-import { ConfigError, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
+import type { Memberlist } from '../../../src/cluster/index.ts';
+import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
+import { ConfigError } from '../../../src/cluster/index.ts';
+import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import type { InterfaceAddress } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';

@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 
 import { joinCluster, NetworkDB } from '../../../src/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { LooseOptions } from '../../../src/runtime/index.ts';
 import { silentLogger } from '../../../src/runtime/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';

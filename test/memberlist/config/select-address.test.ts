@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
 
 import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import { selectHost } from '../../../src/memberlist/config/select-address.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';

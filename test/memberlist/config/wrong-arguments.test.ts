@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { MemberlistDelegates, RuntimeOptions } from '../../../src/memberlist/index.ts';
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import type { NetworkDBOptions, TableCodec } from '../../../src/networkdb/index.ts';
 import { NetworkDB } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';

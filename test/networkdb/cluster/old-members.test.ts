@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { encodeCapabilities, encodeLinkGreeting, NO_BYTES } from '../../../src/codec/index.ts';
 import { every } from '../../../src/coordination/discovery/index.ts';
-import type { Memberlist } from '../../../src/memberlist/index.ts';
+import type { Memberlist } from '../../../src/cluster/index.ts';
 import type { NetworkDB } from '../../../src/networkdb/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { settleFully } from '../../support/command.ts';

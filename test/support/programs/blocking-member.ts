@@ -1,4 +1,4 @@
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 
 /*
  * A forked member that blocks its event loop on request: `node blocking-member.js NAME [SEED]`.

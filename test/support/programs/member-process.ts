@@ -1,4 +1,4 @@
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 
 /*
  * A member in a process of its own: `node member-process.js NAME SEED`. Prints a line once it has

@@ -1,6 +1,6 @@
 import { openSync } from 'node:fs';
 
-import { Memberlist } from '../../../src/memberlist/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 
 /*
  * A child process that exhausts its file descriptors, joins itself, and prints the warnings and error.

@@ -24,7 +24,7 @@ export interface DocBlock {
 
 const SUBPATHS: Readonly<Record<string, string>> = {
   networkdb: 'src/index',
-  'networkdb/memberlist': 'src/memberlist/public',
+  'networkdb/memberlist': 'src/cluster/public',
   'networkdb/codec': 'src/codec/public',
   'networkdb/discovery': 'src/coordination/discovery/index',
   'networkdb/etcd': 'src/coordination/etcd/index',

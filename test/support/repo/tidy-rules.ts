@@ -17,6 +17,7 @@ const LAYERS = [
   'simulator',
   'networkdb',
   'coordination',
+  'cluster',
   'memberlist',
   'codec',
   'runtime',
@@ -27,14 +28,22 @@ const MAY_ONLY_USE: Readonly<Record<string, readonly string[]>> = {
   root: LAYERS.slice(LAYERS.indexOf('networkdb')),
   drivers: ['add-ons', 'networkdb', 'runtime'],
   'add-ons': ['networkdb', 'runtime'],
-  coordination: ['memberlist', 'runtime'],
+  coordination: ['cluster', 'memberlist', 'runtime'],
   codec: [],
 };
 
 /** The paths below src/ that may use the Node runtime. */
 const MAY_USE_NODE_RUNTIME = [
   // Their public edge falls back to the real clock, random generator and sockets.
-  ...['index.ts', 'memberlist/', 'coordination/', 'networkdb/', 'add-ons/', 'tools/cli/'],
+  ...[
+    'index.ts',
+    'memberlist/',
+    'cluster/',
+    'coordination/',
+    'networkdb/',
+    'add-ons/',
+    'tools/cli/',
+  ],
   // The simulator needs the real event loop, a hash for its trace, and to print warnings.
   ...['simulate', 'trace', 'arguments'].map((name) => `simulator/${name}.ts`),
   // The session store formats a cookie's date, and reads no clock there. The other drivers hash names.
@@ -165,14 +174,15 @@ export function checkDoors(files: readonly SourceFile[]): string[] {
 }
 
 const KINDS = 'src/networkdb/replica/peers/kinds.ts';
+const MEMBERSHIP = /^src\/(memberlist|cluster)\//;
 
 /** Expressions that ask what a peer runs: where each is looked for, and where it belongs. */
-const PEER_QUESTIONS: readonly (readonly [within: string, pattern: RegExp, home: string])[] = [
-  ['src/', /^[\w.#?()]*\bfeatures\b[^&]* & \w[\w.]*$/, KINDS],
-  ['src/networkdb/', /^isGo\(/, 'src/networkdb/go/'],
-  ['src/memberlist/', /^[\w.#]*\bwire(\.name)? [!=]== '\w+'$/, 'src/memberlist/go/'],
-  ['src/memberlist/', /\bversions\[\d\]$/, 'src/memberlist/go/'],
-  ['src/memberlist/', /^[\w.#]*\bprotocolVersion [<>!=]=* \d+$/, 'src/memberlist/go/'],
+const PEER_QUESTIONS: readonly (readonly [within: RegExp, pattern: RegExp, home: string])[] = [
+  [/^src\//, /^[\w.#?()]*\bfeatures\b[^&]* & \w[\w.]*$/, KINDS],
+  [/^src\/networkdb\//, /^isGo\(/, 'src/networkdb/go/'],
+  [MEMBERSHIP, /^[\w.#]*\bwire(\.name)? [!=]== '\w+'$/, 'src/memberlist/go/'],
+  [MEMBERSHIP, /\bversions\[\d\]$/, 'src/memberlist/go/'],
+  [MEMBERSHIP, /^[\w.#]*\bprotocolVersion [<>!=]=* \d+$/, 'src/memberlist/go/'],
 ];
 
 /** Finds code that reads feature bits, or asks about Go, outside the place for that. */
@@ -180,7 +190,7 @@ export function checkPeerQuestions(files: readonly SourceFile[]): string[] {
   return files.flatMap((file) => {
     const { path } = file;
     const asked = PEER_QUESTIONS.filter(
-      ([within, , home]) => path.startsWith(within) && !path.startsWith(home),
+      ([within, , home]) => within.test(path) && !path.startsWith(home),
     );
     const findings: string[] = [];
     walkNodes(parse(file), (node) => {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import type { JoinClusterOptions } from '../../../src/index.ts';
 import { joinCluster } from '../../../src/index.ts';
-import { keyDatagramReader } from '../../../src/memberlist/keys/key-stream.ts';
+import { keyDatagramReader } from '../../../src/memberlist/streams/key-stream.ts';
 import type { Address, StreamConnection } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNames } from '../../../src/simulator/index.ts';
 import { runCommand, settleFully } from '../../support/command.ts';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import type { TestContext } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
-import { QueryClient } from '../../../src/memberlist/index.ts';
+import { QueryClient } from '../../../src/cluster/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { Page, send, targetOf } from '../../../src/tools/page/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { QueryClient } from '../../../src/memberlist/index.ts';
+import { QueryClient } from '../../../src/cluster/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import {
   answeredOf,

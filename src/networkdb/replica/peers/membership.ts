@@ -1,6 +1,6 @@
+import type { Memberlist } from '../../../cluster/index.ts';
 import type {
   Identity,
-  Memberlist,
   MemberSender,
   LongLivedDialler,
   News,

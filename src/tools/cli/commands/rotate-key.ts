@@ -1,4 +1,4 @@
-import type { RotationLine } from '../../../memberlist/index.ts';
+import type { RotationLine } from '../../../cluster/index.ts';
 import { printable } from '../../../runtime/index.ts';
 import type { Surveyed } from '../../survey/index.ts';
 import { answeredOf, describeAdmitting, isAiling, linesOf } from '../../survey/index.ts';

@@ -1,4 +1,5 @@
-import type { AnswerLine, MemberQueries } from '../../../memberlist/index.ts';
+import type { MemberQueries } from '../../../cluster/index.ts';
+import type { AnswerLine } from '../../../memberlist/index.ts';
 import { collect, groupBy, mapSome, named } from '../asking.ts';
 import { text } from '../fields.ts';
 import type { SurveyedService } from '../services.ts';

@@ -9,7 +9,7 @@ import type {
 } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../../../src/memberlist/config/environment.ts';
-import { withReadinessVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
+import { withReadinessVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
 
 const CLUSTER_KEYS = 'ab'.repeat(32);
 

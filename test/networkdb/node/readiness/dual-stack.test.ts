@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
-import { silentFamilyBlocker, withoutTwins } from '../../../../src/memberlist/join/ip-families.ts';
+import { silentFamilyBlocker, withoutTwins } from '../../../../src/cluster/join/ip-families.ts';
 import { outnumbering } from '../../../../src/networkdb/node/readiness/smaller-side.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

@@ -10,7 +10,7 @@ import type {
   NetworkDBOptions,
 } from '../../../../src/index.ts';
 import { joinCluster, NetworkDB, utf8 } from '../../../../src/index.ts';
-import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
+import { withVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { seedsUpTo, slow } from '../../../support/slow.ts';

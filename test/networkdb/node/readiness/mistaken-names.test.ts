@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { NetworkDB } from '../../../../src/index.ts';
-import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
+import { withVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 

@@ -8,7 +8,7 @@ import { metricsText } from '../../../../src/tools/diagnostics/metrics.ts';
 import { always, every } from '../../../../src/coordination/discovery/index.ts';
 import type { NetworkDBOptions, Seeds } from '../../../../src/index.ts';
 import { joinCluster, NetworkDB } from '../../../../src/index.ts';
-import { withVariables } from '../../../../src/networkdb/node/seeds/seeds-variable.ts';
+import { withVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { Seeds } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
-import { withOrigin } from '../../../../src/memberlist/join/seed-source.ts';
+import { withOrigin } from '../../../../src/cluster/join/seed-source.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import type { Replica } from './replicas.ts';

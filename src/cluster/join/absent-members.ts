@@ -1,0 +1,173 @@
+import { NO_BYTES } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { sameAddress } from '../../runtime/index.ts';
+import type { Member, MemberRecord, Peer, Pinger, Uses } from '../../memberlist/index.ts';
+import { isMember } from '../../memberlist/index.ts';
+import type { LostMembers } from './lost-members.ts';
+import type { SeedHost } from './seed-survey.ts';
+import { isOwnHost } from './seed-survey.ts';
+
+type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | 'table'> & {
+  readonly seeds: { hosts(): Address[]; unansweredHosts(): string[] };
+  readonly pinger: Pinger;
+  readonly rejoin: { readonly lost: LostMembers };
+};
+
+/** The clock times at which we first listed a member, last had a sign of its life, and saw it fail or leave. */
+type Run = Pick<MemberRecord, 'name' | 'address' | 'startId'> &
+  Record<'listedAt' | 'heardAt' | 'goneAt', number>;
+
+/**
+ * Tells which failed members may still run behind a partition, and so whether this side is the larger one. A firewall
+ * that rejects connections makes the other side look crashed, and nothing here can tell the two apart.
+ *
+ * Either side can gain members, so each failure must have been outlived by most of those that were there before it.
+ * A newcomer knows of no such failure, and learns of it from the answers of the others (`isOutnumbered`).
+ * The members that end a partition are no newcomers, unless this side was the larger one, and may have gone on without them.
+ */
+export class AbsentMembers {
+  readonly #context: Context;
+  readonly #pinged = new WeakSet<Peer>();
+  /** The failed members that we reach, but with which we share no key. */
+  readonly #strangers = new WeakSet<Peer>();
+  /** The runs that have ended, in that order. */
+  readonly #runs: Run[] = [];
+
+  constructor(context: Context) {
+    this.#context = context;
+    const { endpoints, events, ports, table } = context;
+    const onGone = ({ host, name, port, state }: Member): void => {
+      const [address, goneAt] = [{ host, port }, ports.clock.now()];
+      const { listedAt = goneAt, startId = NO_BYTES } = table.get(name) ?? {};
+      const lastSign = state === 'left' ? goneAt : endpoints.heardAt(address);
+      const heardAt = Math.min(Math.max(lastSign, listedAt, goneAt - DETECTION_MS), goneAt);
+      this.#runs.push({ name, address, startId, listedAt, heardAt, goneAt });
+      if (this.#runs.length > MAX_RUNS) this.#runs.shift();
+    };
+    events.listeners.on('fail', onGone);
+    events.listeners.on('leave', onGone);
+  }
+
+  get hasMetMember(): boolean {
+    return this.#runs.length > 0 || this.#context.table.memberCount() > 1;
+  }
+
+  /** What we tell others. A joiner is not told of our suspects, so our earlier members must outnumber those too. */
+  get isOutnumbered(): boolean {
+    const all = this.#context.table.all();
+    const suspects = all.filter(({ state }) => state === 'suspect');
+    const since = Math.min(...suspects.map(({ stateChangedAt }) => stateChangedAt));
+    return !this.isMajority() || countEarlier(all.filter(isMember), since) <= 2 * suspects.length;
+  }
+
+  /** The failed members that may still run, and that a revocation would shut out. A replacement is no proof of an end. */
+  names(): string[] {
+    return Array.from(this.#failed(), ({ name }) => name).sort();
+  }
+
+  /**
+   * The seeds that do not answer, and on which we have never known a member. A member that starts behind a partition
+   * sees no failure, so they are its only sign of the other side.
+   */
+  strangeSeeds(): string[] {
+    const known = this.#known().map(({ host }) => host);
+    return this.#otherHosts(this.#context.seeds.unansweredHosts(), known);
+  }
+
+  /** Whether we have ever known a member at a seed's address. */
+  hasKnown({ host, ports }: SeedHost): boolean {
+    return this.#known().some((it) => it.host === host && ports.includes(it.port));
+  }
+
+  /**
+   * Whether so many members, by default all live ones, are a majority. If not, it looks for closed ports among the absent.
+   *
+   * @param countsStrangers - whether such seeds, and members that refuse all our keys, count against it
+   */
+  isMajority(count?: number, countsStrangers = true): boolean {
+    const { pinger, rejoin, seeds, table } = this.#context;
+    const failed = this.#failed().filter((it) => countsStrangers || !it.isStranger);
+    const strange = countsStrangers ? this.strangeSeeds().length : 0;
+    const listed = strange === 0 ? [] : seeds.hosts().map(({ host }) => host);
+    const reached = this.#otherHosts(listed, seeds.unansweredHosts()).length + 1;
+    const against = failed.filter(({ isReplaced }) => isReplaced !== true).length + strange;
+    const isMost = 2 * (count ?? table.memberCount()) > table.memberCount() + against;
+    if (isMost && reached > strange && this.#areOutlived(failed)) return true;
+    for (const peer of failed.flatMap((it) => it.peer ?? [])) {
+      if (this.#pinged.has(peer)) continue;
+      this.#pinged.add(peer);
+      pinger.streamPing(peer, PING_MS, (it) =>
+        rejoin.lost.noteAttempt(peer.name, it === 'refused'),
+      );
+    }
+    return false;
+  }
+
+  /** Notes that the process at an address has refused all our keys. */
+  refusedBy(address: Address): void {
+    for (const { peer } of this.#failed())
+      if (peer !== undefined && sameAddress(peer.address, address)) this.#strangers.add(peer);
+  }
+
+  #known(): Address[] {
+    return [...this.#runs, ...this.#context.table.all()].map(({ address }) => address);
+  }
+
+  /** The failed members that nobody has forgotten, and whose ports are neither closed nor another member's. */
+  #failed(): { name: string; isReplaced?: boolean; isStranger: boolean; peer: Peer | undefined }[] {
+    const { delegates, endpoints, rejoin } = this.#context;
+    const all = delegates.failedMembers?.() ?? rejoin.lost.names().map((name) => ({ name }));
+    return all.flatMap((member) => {
+      const peer = rejoin.lost.get(member.name);
+      const holder = peer && endpoints.find(peer.address);
+      const isTaken = holder?.state === 'alive' && holder.name !== member.name;
+      if (isTaken || rejoin.lost.hasEnded(member.name)) return [];
+      return { ...member, peer, isStranger: peer !== undefined && this.#strangers.has(peer) };
+    });
+  }
+
+  /** Whether each group of members that fell silent together was outlived by more members of that time than it has. */
+  #areOutlived(failed: readonly { readonly name: string }[]): boolean {
+    if (failed.length === 0) return true;
+    const live = this.#context.table.all().filter(isMember);
+    const isOpen = new Set(failed.map(({ name }) => name));
+    const liveIds = new Map(live.map(({ name, startId }) => [name, startId.join()]));
+    const returned = this.#runs.filter(({ name, startId }) => liveIds.get(name) === startId.join());
+    let open = this.#runs.toReversed().filter(({ name }) => isOpen.delete(name));
+    for (let first = open.at(-1); first !== undefined; first = open.at(-1)) {
+      const { goneAt: failedAt } = first;
+      const group = open.filter(({ heardAt }) => heardAt <= failedAt);
+      const cameAt = Math.min(...group.map(({ listedAt }) => listedAt + TOGETHER_MS), failedAt);
+      const silentAt = Math.max(...group.map(({ heardAt }) => heardAt), cameAt);
+      const outlived = this.#runs.filter(
+        (run) => run.goneAt > silentAt && (run.heardAt > failedAt || liveIds.has(run.name)),
+      );
+      const witnesses = countEarlier([...live, ...outlived], silentAt);
+      // We were not the larger side if as many have returned as it had: the witnesses and the group.
+      const all = countEarlier([...live, ...outlived, ...returned], silentAt);
+      if (witnesses <= group.length && all - witnesses < witnesses + group.length) return false;
+      open = open.filter(({ heardAt }) => heardAt > failedAt);
+    }
+    return true;
+  }
+
+  /** Leaves out `except`, our own host, and addresses of the other IP family, which may be twins. */
+  #otherHosts(hosts: readonly string[], except: readonly string[]): string[] {
+    const [rest, own] = [new Set(hosts), this.#context.local.address.host];
+    for (const host of except) rest.delete(host);
+    const isOurFamily = (host: string): boolean => host.includes(':') === own.includes(':');
+    return [...rest].filter((host) => isOurFamily(host) && !isOwnHost(this.#context, host));
+  }
+}
+
+/** Counts the members that we had listed by a time. */
+function countEarlier(some: readonly Pick<Run, 'name' | 'listedAt'>[], time: number): number {
+  return new Set(some.flatMap(({ listedAt, name }) => (listedAt <= time ? name : []))).size;
+}
+
+const MAX_RUNS = 2048;
+const PING_MS = 3000;
+/** Members that we have listed within this time of each other have come together, as in the answer to our join. */
+const TOGETHER_MS = 1000;
+/** A failure is noticed within this time. It bounds the silence of a member whose packets come from another address. */
+const DETECTION_MS = 60_000;

@@ -1,0 +1,28 @@
+import { meaningOf, Warner } from '../../memberlist/index.ts';
+import type { LogFields } from '../../runtime/index.ts';
+import { GossipError, messageOf } from '../../runtime/index.ts';
+
+/** The warnings about a seed source. */
+export class SeedWarnings extends Warner {
+  /** @param cause - what is wrong with the seeds, if that is known */
+  alone(afterMs: number, cause: string | undefined, fields: LogFields): void {
+    const text = `no other member was found within ${afterMs / 1_000} s: this node is running alone`;
+    this.raise('WARN_ALONE', cause === undefined ? text : `${text}; ${cause}`, fields);
+  }
+
+  seeds(message: string, fields: LogFields): void {
+    const { error } = { ...fields };
+    if (error === undefined || error instanceof GossipError)
+      this.throttled('WARN_SEEDS', message, fields, message);
+    else
+      this.failure(
+        { code: 'WARN_SEEDS', group: 'seeds', what: meaningOf(message) },
+        message,
+        fields,
+      );
+  }
+
+  seedSourceFailed(error: unknown): void {
+    this.seeds(`the seed source failed: ${messageOf(error)}`, { error });
+  }
+}

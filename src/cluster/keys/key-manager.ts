@@ -1,0 +1,255 @@
+import { ringKeyOf } from '../../codec/index.ts';
+import type { Address, GossipError } from '../../runtime/index.ts';
+import { CryptoError, randomFraction, sample, Ticker } from '../../runtime/index.ts';
+import type { KeyMessage } from '../key-state/key-message.ts';
+import { answersRequest } from '../key-state/key-message.ts';
+import { admittingKeys, targetKey, isRevoked, namesOf, operatorKeys } from '../key-state/state.ts';
+import { newsSeals } from '../key-state/outgoing.ts';
+import type { MemberRecord, Uses } from '../../memberlist/index.ts';
+import type { ForeignTrafficContext } from './foreign-traffic.ts';
+import { ForeignTraffic } from './foreign-traffic.ts';
+import { KeyCheck } from './key-check.ts';
+import type { SavedKeys } from './key-file.ts';
+import { KeyFile } from './key-file.ts';
+import { keyLog } from './key-log.ts';
+import { shownKeyPath } from './key-path.ts';
+import type { Envelope } from './key-transport.ts';
+import { KeyTransport } from './key-transport.ts';
+import { keyRenewal } from './key-renewal.ts';
+import { KeyRequests } from './key-requests.ts';
+import { warnOfLackingKey } from './lacking-key.ts';
+import type { SurveyContext } from './key-survey.ts';
+import { KeySurvey } from './key-survey.ts';
+import { RotationCoordinator } from './rotation-coordinator.ts';
+import { KeyStore } from './key-store.ts';
+
+type Context = Uses<'counters' | 'datedNonces' | 'delegates' | 'events' | 'keyring' | 'replays'> &
+  ForeignTrafficContext &
+  SurveyContext;
+
+/** The context of a component that needs the cluster's keys. */
+export interface KeysContext {
+  readonly keyManager: KeyManager;
+}
+
+/**
+ * Keeps keys in sync across the cluster, as `docs/reference/keys.md` describes. The rules are in `key-state/`, starting at
+ * `key-table.ts`. This folder adds the timers, the sockets and the file:
+ *
+ * ```
+ *   datagram ─▶ transport ─▶ #hear()  ─▶ key-store ─▶ nextKeys()
+ *                ▲                        ▲    ▲
+ *                ├──── coordinator ───────┤    ├── key-file
+ *                ├──── survey ────────────┘    └── keyring-api
+ *                └──── requests
+ * ```
+ */
+export class KeyManager {
+  readonly store: KeyStore;
+  readonly coordinator: RotationCoordinator;
+  readonly requests: KeyRequests;
+  readonly survey: KeySurvey;
+  readonly transport: KeyTransport;
+  readonly check: KeyCheck;
+  readonly file: KeyFile | null;
+  readonly foreign: ForeignTraffic;
+  readonly #context: Context;
+  readonly #onWithheld: (token: number) => void;
+  readonly #logKeys: (() => void) | null;
+  readonly #schedule: Ticker | null = null;
+  #telling: Ticker | null = null;
+  #isRunning = false;
+
+  constructor(context: Context, saved: SavedKeys | null) {
+    this.#context = context;
+    const { keyFile, keyLogFile, keys, rotateEveryMs } = context.config.encryption;
+    this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);
+    const start = saved?.start ?? { list: keys.map(ringKeyOf), isHandWritten: false, saved: null };
+    this.store = new KeyStore(context, start, {
+      onStep: () => {
+        if (this.#isRunning) this.coordinator.changed();
+        this.foreign.rotated();
+      },
+      onChange: () => {
+        this.#logKeys?.();
+        this.file?.save();
+        this.#keepTelling();
+        if (this.#isRunning) this.survey.review();
+      },
+      // Tell some peers at once, because this member may be the only one that knows, and may be about to stop.
+      onNews: () => this.#tellSome(TELLERS),
+      onOlder: () => this.file?.saveAge(),
+    });
+    this.transport = new KeyTransport(context, this.store, (datagram, from) =>
+      this.receive(datagram, from),
+    );
+    this.coordinator = new RotationCoordinator(context, this.store, this.transport);
+    this.requests = new KeyRequests(context, this.store, this.transport, (request) => {
+      context.absent.refusedBy(request.to);
+      warnOfLackingKey(context, this.store.keys, request);
+    });
+    this.foreign = new ForeignTraffic(context, this.store, this.requests);
+    this.survey = new KeySurvey(context, this);
+    this.#onWithheld = keyRenewal(this.coordinator);
+    this.check = new KeyCheck(context, this.store);
+    this.file =
+      keyFile === null || saved === null ? null : new KeyFile(context, this, keyFile, saved);
+    if (rotateEveryMs === false) return;
+    this.#schedule = new Ticker(context.ports, {
+      intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
+      onTick: () => this.#rotateIfDue(rotateEveryMs),
+    });
+  }
+
+  start(): void {
+    this.#isRunning = true;
+    this.file?.start();
+    this.#schedule?.start();
+    // Resume a rotation that a restart interrupted.
+    if (this.store.isRotating) this.coordinator.changed();
+    this.#logKeys?.();
+    this.#keepTelling();
+    this.survey.review();
+  }
+
+  /** Cancels all timers. @param done - called once the last change is saved to the key file */
+  stop(done: () => void): void {
+    this.#isRunning = false;
+    this.coordinator.stop();
+    this.requests.stop();
+    this.survey.stop();
+    this.#schedule?.stop();
+    this.#telling?.stop();
+    this.foreign.stop();
+    if (this.file === null) done();
+    else this.file.stop(done);
+  }
+
+  /** Fingerprints of the keys in the key file, split by whether the members have revoked them since. */
+  fileReport(): Record<'revokedInFile' | 'validInFile', readonly string[]> {
+    const listed = this.file?.listed ?? [];
+    const revokedInFile = listed.filter((name) => isRevoked(this.store.keys, name));
+    return { revokedInFile, validInFile: listed.filter((name) => !revokedInFile.includes(name)) };
+  }
+
+  /** Handles a key datagram. @param carry - sends the answer back, if the datagram came over a stream */
+  receive(datagram: Uint8Array, from: Address, carry?: Envelope['carry']): void {
+    const opened = this.transport.open(datagram, from);
+    if (opened === null) return this.#context.counters.add('keys.dropped');
+    this.#hear(opened.message, { key: opened.key, carry }, from);
+  }
+
+  /** Applies a key message, and carries out the reaction that `key-state/on-message.ts` has decided on. */
+  #hear(message: KeyMessage, envelope: Envelope, from: Address): void {
+    const { coordinator, foreign, requests, store, survey, transport } = this;
+    const { kind, token } = message;
+    if (kind === 'ask') foreign.askedBy(from.host);
+    else foreign.exchanged(from.host);
+    const heard = { message, seal: envelope.key, isCommand: requests.isCommand };
+    const isForRequest = answersRequest(message);
+    // The command-line tool only asks. An answer from it could hand a key to a member.
+    if (requests.isCommand && !isForRequest) return;
+    if (isForRequest) {
+      survey.heard(message, envelope.key);
+      if (!requests.answered(message, envelope)) return;
+    }
+    const [first] = namesOf(operatorKeys(store.keys));
+    const reaction = store.apply({ type: isForRequest ? 'answer' : 'message', ...heard });
+    if (first !== undefined && isRevoked(store.keys, first)) this.#firstKeyRevoked(first);
+    if (reaction.hasAdopted === true) coordinator.overtaken();
+    if (reaction.isConfirmed === true) coordinator.confirmed(message);
+    if (reaction.hasCoordinator === true) coordinator.sawCoordinator();
+    if (reaction.isShared === true) requests.end(token, true);
+    if (reaction.asks === true) requests.ask(from);
+    if (reaction.withholds === true) this.#onWithheld(token);
+    const holdsBack = kind === 'step' && coordinator.isSaving;
+    if (reaction.answers === true && !holdsBack) transport.send(from, envelope, 'answer', token);
+  }
+
+  /** Decrypts again with the key that a peer's refusal names, if it is an operator's key that has left our keyring. */
+  openLacking({ fields }: GossipError): void {
+    const lacking = operatorKeys(this.store.keys).find(
+      ({ fingerprint }) => fingerprint === fields['lackingKey'],
+    );
+    if (lacking !== undefined) this.store.apply({ type: 'refused', lacking });
+  }
+
+  /** Extends the error for a peer's refusal of our keys, so that it names the key file. */
+  explain(error: GossipError): GossipError {
+    const { keyFile } = this.#context.config.encryption;
+    if (keyFile === null || 'lackingKey' in error.fields) return error;
+    const path = shownKeyPath(keyFile);
+    const text = `${error.message}: check the key file ${path} and encryption.keys`;
+    return new CryptoError('ERR_KEY_MISMATCH', text, { ...error.fields, path });
+  }
+
+  /**
+   * Tells a random member about our keys now and then, and each new process at once. A process that joins with the
+   * current key would otherwise not learn how old that key is, nor which of its keys are new or revoked.
+   */
+  #keepTelling(): void {
+    if (!this.#isRunning || this.#telling !== null || this.store.keys.ring.length === 0) return;
+    const { events, ports, table } = this.#context;
+    const onTick = (): void => this.#tellSome(1);
+    this.#telling = new Ticker(ports, { intervalMs: () => TELL_MS, onTick });
+    this.#telling.start();
+    const tellNewProcess = ({ name }: { readonly name: string }): void => {
+      const isOurTurn = randomFraction(ports.random) * table.memberCount() < TELLERS;
+      const record = table.get(name);
+      if (isOurTurn && record?.isLocal === false) this.#tell(record);
+    };
+    events.listeners.on('join', tellNewProcess);
+    events.onRestart = tellNewProcess;
+  }
+
+  /**
+   * Warns if the members have revoked the key that the configuration puts first, so that we run on a later key of that
+   * list. The operator's next step would remove the later key as the old one, and shut this member out.
+   */
+  #firstKeyRevoked(first: string): void {
+    const { keys } = this.store;
+    const runsOnLater = namesOf(operatorKeys(keys)).some((name) => keys.lastList.includes(name));
+    if (first !== keys.lastList[0] || !runsOnLater || keys.state.isRevoking) return;
+    const text = `the first configured key, ${first}, is revoked and not used: if it is meant to be the new key, keep the other one and start the change again with a fresh key`;
+    this.#context.warn.rotationFailed(text);
+  }
+
+  #tellSome(count: number): void {
+    const { ports, table } = this.#context;
+    for (const record of sample(ports.random, table.peers(), count)) this.#tell(record);
+  }
+
+  #tell({ address, metadata }: MemberRecord): void {
+    const { isRotating, keys } = this.store;
+    const { config, delegates } = this.#context;
+    // Only members that take part in rotations understand key messages. If no delegate can tell that from the peer's
+    // metadata, we assume it only after a rotation, or if `rotateEveryMs` is set.
+    const isRotated = keys.state.rotation > 0 || config.encryption.rotateEveryMs !== false;
+    const follows = delegates.user?.followsKeyRotation?.(metadata) ?? isRotated;
+    if (!this.#isRunning || keys.ring.length === 0 || isRotating || !follows) return;
+    for (const key of newsSeals(keys)) this.transport.send(address, { key }, 'tell', 0);
+  }
+
+  #rotateIfDue(everyMs: number): void {
+    const { ageMs, isRotating, keys } = this.store;
+    if (isRotating || ageMs < everyMs) return;
+    const target = targetKey(keys);
+    // During a change of key, the scheduled rotation waits until the operator has removed the old keys. It does not
+    // wait if only one key is left to join with, because there is then nothing to remove, and the wait would never end.
+    if (target !== undefined && admittingKeys(keys).length > 1) {
+      const text = `the scheduled rotation waits until the keys other than ${target.fingerprint} are removed (keyring.remove)`;
+      return this.#context.warn.rotationFailed(text);
+    }
+    this.coordinator.renew('schedule');
+  }
+}
+
+/** Interval at which a member tells another about its keys. */
+const TELL_MS = 30_000;
+/**
+ * About this many members tell a new process about their keys. A member also tells this many peers at once when it has
+ * news about its keys (`KeysObserver.onNews`).
+ */
+const TELLERS = 4;
+/** Maximum interval between checks of the key's age. */
+const MAX_CHECK_MS = 60_000;

@@ -1,0 +1,48 @@
+import { sleep, StateError } from '../../runtime/index.ts';
+import type { SeedSurvey } from '../join/seed-survey.ts';
+import { isOwnAddress } from '../join/seed-survey.ts';
+import { noMajority, OUTNUMBERED_MS } from '../keys/majority.ts';
+import type { Uses } from '../../memberlist/index.ts';
+import { askWitnesses } from './key-status.ts';
+
+type Context = Parameters<typeof askWitnesses>[0] & Uses<'local'> & { readonly seeds: SeedSurvey };
+
+/** Resolves if this side may write the store from which the whole cluster starts. @throws StateError */
+export async function confirmSaving(context: Context): Promise<void> {
+  const { clock } = context.ports;
+  for (const end = clock.now() + OUTNUMBERED_MS; ;) {
+    const { doubters } = await askWitnesses(context);
+    if (doubters.length === 0 && context.absent.isMajority()) break;
+    if (clock.now() >= end) throw noMajority(context, doubters);
+    await sleep(clock, 500, context.queries.stopped);
+  }
+  assertInCluster(context);
+}
+
+/**
+ * Refuses a process that may have missed its cluster. Without seeds, a job looks like a single replica, except that it
+ * calls at its start. It is then refused until it has met a member, so that its retries do not get through. If nothing
+ * has ever run at its seeds, the member that it meets may be just another such job, and does not count.
+ */
+function assertInCluster(context: Context): void {
+  const { absent, local, ports, seeds } = context;
+  if (ports.clock.now() - local.listedAt < JOB_MS) jobs.add(local);
+  const hosts = seeds.hosts();
+  const hasWrongSeeds =
+    seeds.targets.length > 0 && hosts.every((it) => seeds.wasClosed(it) && !absent.hasKnown(it));
+  if (absent.hasMetMember && !(hasWrongSeeds && jobs.has(local))) return;
+  const { stranger } = context.keyManager.foreign;
+  if (stranger !== null && ports.clock.now() - stranger.at < STRANGER_MS) {
+    const text = `this process has met no member, and ${stranger.host} sends to it with another key, which save() could overwrite: restart this process with the stored key, or stop that one`;
+    throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
+  }
+  const isOwnSeed = hosts.length > 0 && hosts.every((seed) => isOwnAddress(context, seed));
+  if (isOwnSeed || (seeds.targets.length === 0 && !jobs.has(local))) return;
+  const text = `this process has met no member at its seeds, so save() could overwrite the key of a cluster that it has missed: give it the service's seeds and ports, or, if it is the only replica, its own address as its only seed`;
+  throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
+}
+
+const jobs = new WeakSet();
+const JOB_MS = 60_000;
+/** Members that have lost their seed try it again within this time. */
+const STRANGER_MS = 600_000;
