@@ -11,26 +11,7 @@ export interface Break {
 }
 
 /** Every pattern must match something, so empty this list when a newer release is pinned. */
-export const BREAKS: readonly Break[] = [
-  {
-    step: '`revoke` has no default',
-    uses: /\.rotateKey, (call|value|bound value|typed wrapper|argument of map\(\)|fake that replaces its arguments) \(/,
-  },
-  {
-    step: '`BroadcastQueue`',
-    uses: /^networkdb\/memberlist: (Broadcast(Queue(Options)?)?|retransmitLimit)[.,]/,
-    errors: /names\.ts.*'(Broadcast(Queue(Options)?)?|retransmitLimit)'/,
-  },
-  { step: '`Wire.sharedNodes`', uses: /^networkdb\/codec: Wire\.sharedNodes,/ },
-  {
-    step: '`allowEarlyEviction()`',
-    uses: /^networkdb\/simulator: ProcessParts\.checks\.\S+\.(exempt|allowEarlyEviction),/,
-  },
-  {
-    step: 'Each function has one signature now',
-    uses: /: (etcd|kubernetes|joinCluster|(NetworkDB|Memberlist)\.create), (typed wrapper|typed mock|fake that passes its arguments to typed code) \(/,
-  },
-];
+export const BREAKS: readonly Break[] = [];
 
 /** @returns each finding that no break explains, and a line for each break that explains none */
 export function unexplained(
