@@ -31,7 +31,7 @@ function configOf(subpath, types) {
         enabled: true,
         reportFileName: `${subpath === '.' ? 'networkdb' : subpath.slice(2)}.api.md`,
         reportFolder: REPORTS,
-        reportTempFolder: resolve('.test-dist/api'),
+        reportTempFolder: resolve('.scratch/api'),
       },
       messages: { extractorMessageReporting: quiet, tsdocMessageReporting: quiet },
     },

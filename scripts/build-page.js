@@ -1,6 +1,6 @@
-// Bundles the page's browser code and style sheet into a module of two strings, beside the compiled
-// server code. The package then reads no file at run time, and survives a user's own bundler.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+// Bundles the page's browser code and style sheet into a module of two strings, beside the
+// server's code. The package then reads no file at run time, and survives a user's own bundler.
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { build } from 'esbuild';
@@ -18,9 +18,7 @@ const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending))
 const licence = readFileSync(join('node_modules', 'preact', 'LICENSE'), 'utf8');
 const script = `/*! This script contains Preact.\n\n${licence}*/\n${textOf('.js')}`;
 
-const folder = join(process.argv[2] ?? 'dist', 'tools', 'page');
-mkdirSync(folder, { recursive: true });
 writeFileSync(
-  join(folder, 'bundle.js'),
+  join(source, '..', 'bundle.js'),
   `export const SCRIPT = ${JSON.stringify(script)};\nexport const STYLE = ${JSON.stringify(textOf('.css'))};\n`,
 );

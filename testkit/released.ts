@@ -22,7 +22,7 @@ export const LAST_RELEASE = RELEASES.at(-1) as Release;
 /** The parts of a release that tests use have the same types as today. */
 export type Released = typeof Today;
 
-const HOME = join('.test-dist', 'releases');
+const HOME = join('.scratch', 'releases');
 const COMPILER = join('node_modules', 'typescript-native', 'bin', 'tsc');
 
 const known = new Map<Release, boolean>();
@@ -81,7 +81,7 @@ function build(release: Release, home: string): string {
   execFileSync(process.execPath, [resolve(made, 'scripts', 'copy-generated.js'), 'dist'], {
     cwd: made,
   });
-  execFileSync(process.execPath, [join('scripts', 'build-page.js'), join(made, 'dist')]);
+  execFileSync(process.execPath, [resolve(made, 'scripts', 'build-page.js'), join(made, 'dist')]);
   try {
     renameSync(made, home);
   } catch (error) {

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type * as Registries from '../../src/add-ons/registry/index.ts';
 import type * as Library from '../../src/index.ts';
 import type { Resolver } from '../../src/runtime/index.ts';
+import { importEntry } from '../../testkit/entry-points.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
 import type { Answer, Order, Place } from './orders.ts';
@@ -22,8 +23,8 @@ interface Member {
 }
 
 const build = process.argv[2] ?? '';
-const { joinCluster, NetworkDB, utf8 } = (await import(`${build}/index.js`)) as typeof Library;
-const { registry } = (await import(`${build}/add-ons/registry/index.js`)) as typeof Registries;
+const { joinCluster, NetworkDB, utf8 } = await importEntry<typeof Library>(build, 'index.js');
+const { registry } = await importEntry<typeof Registries>(build, 'add-ons/registry/index.js');
 
 const members: Member[] = [];
 const lags = new Map<number, number>();

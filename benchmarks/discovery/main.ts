@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
+import { SOURCE_FOLDER } from '../../testkit/entry-points.ts';
 import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import { tableText } from '../../testkit/report/report.ts';
@@ -54,7 +54,7 @@ async function run(values: CommandValues): Promise<number> {
 
 /** @returns the folder from which the processes import our library */
 function libraryOf(values: CommandValues): string {
-  if (values['unbundled'] === true) return fileURLToPath(new URL('../../src', import.meta.url));
+  if (values['unbundled'] === true) return SOURCE_FOLDER;
   if (existsSync('dist/index.js')) return resolve('dist');
   throw new UsageError('the package is not built: run npm run build, or pass --unbundled');
 }
@@ -149,7 +149,7 @@ Needs Linux, etcd, consul, haproxy, ip, nft, and root or user namespaces. The si
   --turns N        how often each kind of call is measured in a run of --call-cost (default: ${TURNS})
   --caller-memory  measures a caller's memory through many deploys. It needs no peer
   --deploys N      how many a run of --caller-memory makes (default: ${DEPLOYS})
-  --unbundled      imports the compiled modules, which needs no build but slows our start
+  --unbundled      imports the sources, which needs no build but slows our start
   --runs N         runs, each in new processes or with another seed (default: ${RUNS})`,
   options: {
     events: { type: 'string' },

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 
+import { SOURCE_FOLDER } from '../../testkit/entry-points.ts';
 import type { Release } from '../../testkit/released.ts';
 import { hasRelease, releaseFolder, RELEASES } from '../../testkit/released.ts';
 import type { CommandValues } from '../../testkit/report/command.ts';
@@ -91,7 +91,7 @@ async function prepare(sides: readonly Side[]): Promise<(side: Side) => string> 
   );
   return ({ client, release }) => {
     if (release !== undefined) return resolve(releaseFolder(release), 'dist');
-    return client === 'ours' ? fileURLToPath(new URL('../../src', import.meta.url)) : packages;
+    return client === 'ours' ? SOURCE_FOLDER : packages;
   };
 }
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
+import { SOURCE_FOLDER } from '../../testkit/entry-points.ts';
 import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import { tableText } from '../../testkit/report/report.ts';
@@ -69,7 +69,7 @@ async function compare(
 
 /** @returns the folder from which the processes import our library */
 function libraryOf(values: CommandValues): string {
-  if (values['unbundled'] === true) return fileURLToPath(new URL('../../src', import.meta.url));
+  if (values['unbundled'] === true) return SOURCE_FOLDER;
   if (existsSync('dist/index.js')) return resolve('dist');
   throw new UsageError('the package is not built: run npm run build, or pass --unbundled');
 }
@@ -83,7 +83,7 @@ two backends, and only its own CPU time counts. Small requests come on ${CONNECT
   --runs N      runs of each row, each in new processes (default: ${RUNS})
   --turns N     turns of ${REQUESTS_PER_TURN} requests for each side, after as many to warm up (default: ${TURNS})
   --mib N       the size of the download and the upload (default: ${MEBIBYTES})
-  --unbundled   measure the compiled modules instead of the built package`,
+  --unbundled   measure the sources instead of the built package`,
   options: {
     rows: { type: 'string' },
     sides: { type: 'string' },

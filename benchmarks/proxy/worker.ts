@@ -4,10 +4,10 @@ import { Agent, createServer, request } from 'node:http';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 
 import type * as RegistryEntry from '../../src/add-ons/registry/index.ts';
 import type * as MainEntry from '../../src/index.ts';
+import { importEntry } from '../../testkit/entry-points.ts';
 import { serve } from '../framework/serve.ts';
 import { backend, BACKEND_PORTS, download, getOrders, HOST, upload } from './traffic.ts';
 
@@ -33,7 +33,7 @@ const agent = new Agent({ keepAlive: true, timeout: 4_000 });
 
 /** @param library - the folder of our package */
 async function joinOrders(library: string): Promise<RegistryEntry.Registry<{ url: string }>> {
-  const load = (path: string): Promise<unknown> => import(pathToFileURL(join(library, path)).href);
+  const load = (path: string): Promise<unknown> => importEntry(library, path);
   const { joinCluster, json } = (await load('index.js')) as typeof MainEntry;
   const { registry } = (await load('add-ons/registry/index.js')) as typeof RegistryEntry;
   const { network } = await joinCluster('shop', { bindAddress: HOST });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import type * as RateLimit from '../../src/add-ons/rate-limit/index.ts';
+import { importEntry, SOURCE_FOLDER } from '../../testkit/entry-points.ts';
 import type { Release, Released } from '../../testkit/released.ts';
 import { loadRelease } from '../../testkit/released.ts';
 import type { Order, Told } from './messages.ts';
@@ -24,7 +25,9 @@ const HOST = '127.0.0.1';
 const tell = (told: Told): void => void process.send?.(told);
 
 function load<Module>(path: string): Promise<Module> {
-  return side === 'networkdb' ? import(`../../src/${path}`) : loadRelease(side as Release, path);
+  return side === 'networkdb'
+    ? importEntry(SOURCE_FOLDER, path)
+    : loadRelease(side as Release, path);
 }
 
 async function ours(): Promise<[Store, number]> {

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** The folder that holds their `node_modules`. */
-export const TOOLS = resolve('.test-dist', 'site');
+export const TOOLS = resolve('.scratch', 'site');
 
 const PINNED = 'scripts/site/package';
 /** A copy of the lockfile, written once it is installed. */

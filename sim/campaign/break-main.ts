@@ -2,7 +2,7 @@ import { breakRule } from './breakages.ts';
 import type { Orders } from './orders.ts';
 
 /**
- * Runs a campaign with one rule disabled: `node break-main.js ORDERS`, with ORDERS as JSON. It needs its own process,
+ * Runs a campaign with one rule disabled: `node break-main.ts ORDERS`, with ORDERS as JSON. It needs its own process,
  * because the patch must apply before `src/` loads. Exits with 0 if a run detects the missing rule.
  */
 

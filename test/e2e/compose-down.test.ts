@@ -8,6 +8,7 @@ import { join } from 'node:path';
 
 import type { Table } from '../../src/index.ts';
 import { NetworkDB, utf8 } from '../../src/index.ts';
+import { FROM_SOURCE } from '../../testkit/entry-points.ts';
 import { Child } from '../../testkit/child.ts';
 import { freePort } from '../../testkit/ports.ts';
 import { until } from '../../testkit/until.ts';
@@ -16,8 +17,7 @@ import { NEEDS_UNIX } from '../support/systems.ts';
 
 const REPLICAS = 5;
 const LABEL = 'shop.test';
-/** Beside the compiled examples, `networkdb` means the compiled sources. */
-const PROGRAM = '.test-dist/examples/service-on-loopback.mjs';
+const PROGRAM = '.scratch/service-on-loopback.mjs';
 
 /** In a container the example listens on all interfaces. This copy stays on loopback, and needs no node-cron. */
 function writeProgram(): void {
@@ -94,7 +94,7 @@ slow(
         NETWORKDB_LABEL: LABEL,
         NETWORKDB_TABLES_FILE: file,
       };
-      const replica = new Child([process.execPath, PROGRAM], { env });
+      const replica = new Child([process.execPath, FROM_SOURCE, PROGRAM], { env });
       replicas.push(replica);
       ports.push(Number((await replica.prints(/^port (\d+)/m, 120_000))[1]));
     }

@@ -10,6 +10,7 @@ import type { TestContext } from 'node:test';
 import { listen } from '../../src/add-ons/http/index.ts';
 import { registry } from '../../src/add-ons/registry/index.ts';
 import { joinCluster, json } from '../../src/index.ts';
+import { FROM_SOURCE } from '../../testkit/entry-points.ts';
 import { stopBesideClients, WITH_WEBSOCKETS } from '../support/lingering-clients.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
@@ -37,9 +38,9 @@ class Program {
   /** @param example - its folder, if the program is the `main.ts` in it */
   constructor(t: TestContext, example: string | Start, ...args: string[]) {
     const { file, env } = typeof example === 'string' ? { file: `${example}/main` } : example;
-    const path = `.test-dist/examples/${file}.js`;
+    const path = `examples/${file}.ts`;
     const stdio = ['ignore', 'pipe', 'pipe'] as const;
-    const child = spawn(process.execPath, [path, ...args], {
+    const child = spawn(process.execPath, [FROM_SOURCE, path, ...args], {
       stdio: [...stdio],
       env: { ...process.env, CLUSTER_KEYS, ...WITH_WEBSOCKETS, ...env },
       timeout: STUCK_MS,

@@ -32,7 +32,7 @@ import { NEEDS_UNIX } from '../support/systems.ts';
  * run must exit in time and without an error.
  */
 
-const FOLDER = join('.test-dist', 'readme');
+const FOLDER = join('.scratch', 'readme');
 const CALL = /joinCluster\('shop'(?:, {(.*)})?\)/;
 const GATEWAY_ADDRESS = /{ host: '0.0.0.0', port: 8080 }/;
 const TIME_LIMIT_MS = 30_000;
@@ -51,7 +51,7 @@ interface Outcome {
 function run(block: DocBlock, name: string, timeLimitMs: number): Promise<Outcome> {
   mkdirSync(FOLDER, { recursive: true });
   const path = join(FOLDER, `${name}.mjs`);
-  writeFileSync(path, runnableModule(block, '..'));
+  writeFileSync(path, runnableModule(block, '../..'));
   return new Promise((resolve) => {
     execFile(process.execPath, [path], { timeout: timeLimitMs }, (error, output, errors) => {
       const reason = error?.killed === true ? `not over after ${timeLimitMs} ms` : errors;
@@ -109,7 +109,7 @@ async function paste(page: string, marker = ''): Promise<Start & { path: string;
     assert.ok(CALL.test(code));
     const path = join(FOLDER, `${name}-${from}.mjs`);
     mkdirSync(FOLDER, { recursive: true });
-    const module = runnableModule({ where: page, code, isRunnable: true }, '..');
+    const module = runnableModule({ where: page, code, isRunnable: true }, '../..');
     writeFileSync(path, module.replace(CALL, `joinCluster('shop', { ...${options}, $1 })`));
     return path;
   };
@@ -340,10 +340,10 @@ slow('a block that throws or never ends is reported, and one that ends is not', 
   assert.match(endless.error ?? '', /not over after/);
 });
 
-test('package imports in a runnable block resolve to the compiled sources', () => {
+test('package imports in a runnable block resolve to the sources', () => {
   const code =
     "import { NetworkDB } from 'networkdb';\nimport x from 'networkdb/other';\nNetworkDB; x;\n";
-  const module = runnableModule({ where: '', code, isRunnable: true }, '..');
-  assert.match(module, /from '\.\.\/src\/index\.js'/);
+  const module = runnableModule({ where: '', code, isRunnable: true }, '../..');
+  assert.match(module, /from '\.\.\/\.\.\/src\/index\.ts'/);
   assert.match(module, /from 'networkdb\/other'/);
 });

@@ -83,7 +83,7 @@ slow(
 
 slow("a figure's command is refused if its script, option or row is gone", NEEDS_UNIX, (t) => {
   const folder = copyOf(t, 'package.json', 'docs/reference/performance.md', 'benchmarks/README.md');
-  symlinkSync(resolve('.test-dist'), join(folder, '.test-dist'));
+  symlinkSync(resolve('.scratch'), join(folder, '.scratch'));
   const page = join(folder, 'docs/reference/performance.md');
   writeFileSync(page, 'npm run bench -- --rows aes-gcm # fine\nnpm run bench -- proxy --runs 3\n');
   appendFileSync(page, '`npm run gone`\nnpm run bench -- --rows gone\n');

@@ -1,3 +1,4 @@
+import { relative } from 'node:path';
 import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
@@ -36,7 +37,7 @@ function newsOf(event: TestEvent): TestNews | null {
   const { name, file = '', details } = event.data;
   const error: Error & { failureType?: string } = details.error;
   if (details.type === 'suite' && error.failureType === 'subtestsFailed') return null;
-  const source = file.replace(/^.*\.test-dist[\\/]/, '').replace(/\.js$/, '.ts');
+  const source = relative('.', file.replace(/^file:\/\//, ''));
   return { test: 'failed', name, detail: `${source}\n${inspect(error.cause ?? error)}` };
 }
 

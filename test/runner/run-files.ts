@@ -1,4 +1,6 @@
+import { relative } from 'node:path';
 import { mock, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 
 import { openHandles, saveGlobals, untilClosed } from './leftovers.ts';
 import type { TestNews } from './reporter.ts';
@@ -26,24 +28,18 @@ export async function runFiles(
 }
 
 async function runFile(file: string, closeLimitMs: number): Promise<void> {
-  const name = file.replace(/^.*\.test-dist\//, '').replace(/\.js$/, '.ts');
+  const name = relative('.', fileURLToPath(file));
   const restoreGlobals = saveGlobals();
   const before = openHandles();
   const loading = import(file);
   await loading.catch(() => undefined);
-  // Tests run in the order of their declaration. Node 24.0 to 24.2 return no promise from `test()`.
-  await new Promise<void>((resolve) => {
-    void test(`${END_OF_FILE}${name}`, async () => {
-      try {
-        restoreGlobals();
-        await loading;
-        const left = await untilClosed(before, closeLimitMs);
-        if (left.length > 0)
-          throw new Error(`a test left a socket, timer or process open: ${left.join(', ')}`);
-      } finally {
-        resolve();
-      }
-    });
+  // Tests run in the order of their declaration.
+  await test(`${END_OF_FILE}${name}`, async () => {
+    restoreGlobals();
+    await loading;
+    const left = await untilClosed(before, closeLimitMs);
+    if (left.length > 0)
+      throw new Error(`a test left a socket, timer or process open: ${left.join(', ')}`);
   });
 }
 

@@ -5,7 +5,7 @@ import { appendFileSync } from 'node:fs';
  * Runs in Windows' Node, and starts another with pipes as its output. Under Wine, Node cannot write to a pipe or a file
  * that it inherits from Linux.
  *
- *   wine node.exe launcher.js OUTPUT_FILE ARGUMENTS...
+ *   wine node.exe launcher.ts OUTPUT_FILE ARGUMENTS...
  */
 
 const [outputFile = '', ...args] = process.argv.slice(2);

@@ -1,8 +1,6 @@
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-
 import type * as RegistryEntry from '../../../src/add-ons/registry/index.ts';
 import type * as MainEntry from '../../../src/index.ts';
+import { importEntry } from '../../../testkit/entry-points.ts';
 import { BACKEND_HOST, GATEWAY_HOSTS } from '../addresses.ts';
 import type { OurSettings } from '../sides.ts';
 import type { Client, Connect, Instance, Place } from './client.ts';
@@ -22,9 +20,9 @@ export interface OurClient extends Client {
 
 export const KEY = 'ab'.repeat(32);
 
-/** @param folder - has our built package, or the compiled modules */
+/** @param folder - has our built package, or the sources */
 export async function importLibrary(folder: string): Promise<Package> {
-  const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, path)).href);
+  const load = (path: string): Promise<unknown> => importEntry(folder, path);
   const entries = await Promise.all([load('index.js'), load('add-ons/registry/index.js')]);
   return Object.assign({}, ...entries) as Package;
 }

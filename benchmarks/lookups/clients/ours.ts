@@ -1,15 +1,13 @@
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
-
 import type * as RegistryEntry from '../../../src/add-ons/registry/index.ts';
 import type * as KeyvEntry from '../../../src/drivers/keyv/index.ts';
 import type * as MainEntry from '../../../src/index.ts';
+import { importEntry } from '../../../testkit/entry-points.ts';
 import type { Client, Place, Value } from './client.ts';
 import { HOST } from './client.ts';
 
 /** Opens this checkout or a release. */
 export async function openOurs({ folder, port }: Place): Promise<Client> {
-  const load = (path: string): Promise<unknown> => import(pathToFileURL(join(folder, path)).href);
+  const load = (path: string): Promise<unknown> => importEntry(folder, path);
   const { NetworkDB, json } = (await load('index.js')) as typeof MainEntry;
   const { NetworkStore } = (await load('drivers/keyv/index.js')) as typeof KeyvEntry;
   const encryption = { keys: ['ab'.repeat(32)] };

@@ -8,7 +8,7 @@ import type { Use } from './uses.ts';
 import { HELPERS } from './uses.ts';
 
 /** Where the uses are compiled. They can import the packages in its `node_modules`. */
-export const HOME = join('.test-dist', 'fakes');
+export const HOME = join('.scratch', 'fakes');
 const COMPILER = resolve('node_modules', 'typescript-native', 'bin', 'tsc');
 export const STRICTNESSES = {
   lax: { strict: false },

@@ -12,7 +12,7 @@ import type { Use } from './uses.ts';
  * the package lies in node_modules/.
  */
 
-const HOME = join('.test-dist', 'inferred-exports');
+const HOME = join('.scratch', 'inferred-exports');
 /** How programs find the package. TypeScript 7 has dropped the way that ignores `exports`. */
 export const RESOLUTIONS = {
   nodenext: { compiler: 'typescript-native', options: { module: 'nodenext' } },

@@ -13,7 +13,7 @@ import { usesOf } from './uses.ts';
  * writes such uses of every public function of the last release. What compiles with its release must compile with
  * the built package in FOLDER, which is this one by default. So must exports with inferred types, under `declaration: true`.
  *
- *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/main.js [FOLDER]
+ *   npm run build && node test/golden/released-fakes/main.ts [FOLDER]
  */
 
 const [, , TODAY = '.'] = process.argv;

@@ -10,7 +10,7 @@ import type { Use } from './uses.ts';
  * takes the schema's input and its output. So this writes both in many ways. What compiles
  * with the last release must compile with the built package in FOLDER, which is this one by default.
  *
- *   npm run build && npm run compile && node .test-dist/test/golden/released-fakes/schema-writes.js [FOLDER]
+ *   npm run build && node test/golden/released-fakes/schema-writes.ts [FOLDER]
  */
 
 const [, , TODAY = '.'] = process.argv;

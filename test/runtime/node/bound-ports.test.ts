@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 
 import { boundUdpPorts } from '../../../src/runtime/node/transport/bound-ports.ts';
 import { NEEDS_LINUX } from '../../support/systems.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'bound-ports-'));
-after(() => rmSync(folder, { recursive: true }));
+process.once('exit', () => rmSync(folder, { recursive: true }));
 
 /** Writes a list as Linux does, in which each socket is connected to port 53. */
 function listOf(name: string, address: string, ports: readonly number[]): string {

@@ -147,17 +147,17 @@ export function compileBlocks(blocks: readonly DocBlock[], folder: string): stri
 }
 
 /**
- * A block as a JavaScript module that imports the compiled sources.
+ * A block as a JavaScript module that imports the sources.
  *
- * @param root - path from the module's folder to the compiled project, `..` for instance
+ * @param root - path from the module's folder to the project, `../..` for instance
  */
 export function runnableModule(block: DocBlock, root: string): string {
   const { outputText } = ts.transpileModule(block.code, {
-    compilerOptions: { target: ts.ScriptTarget.ES2023, module: ts.ModuleKind.ESNext },
+    compilerOptions: { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext },
   });
   const imported = /(from\s+|import\(|import\s+)(['"])([^'"]+)\2/g;
   return outputText.replace(imported, (all: string, lead: string, quote: string, name: string) => {
     const file = SUBPATHS[name];
-    return file === undefined ? all : `${lead}${quote}${root}/${file}.js${quote}`;
+    return file === undefined ? all : `${lead}${quote}${root}/${file}.ts${quote}`;
   });
 }

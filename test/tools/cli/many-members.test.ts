@@ -1,6 +1,6 @@
 // What the tools cost and say in a cluster that is too large to test all pairs, or to list all findings.
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
@@ -17,7 +17,6 @@ const SIZE = smallOr(60, 120);
 /** `status` dials each member three times, and one in sixteen once more, to have it probe others. */
 const STATUS_DIALS = 3 * SIZE + Math.ceil(SIZE / 16) + 16;
 let shared: Promise<Shop> | undefined;
-after(async () => (await shared)?.close());
 
 /** One cluster serves all tests, because it takes seconds to start. Each member offers a service and reads it. */
 function largeShop(): Promise<Shop> {

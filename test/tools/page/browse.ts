@@ -68,7 +68,7 @@ export async function browse(t: TestContext, shop: Shop) {
     const { data } = await call<{ data: string }>('Page.captureScreenshot', {
       captureBeyondViewport: true,
     });
-    writeFileSync(`.test-dist/page-${name}.png`, data, 'base64');
+    writeFileSync(`.scratch/page-${name}.png`, data, 'base64');
   };
   /** Clicks the first element that matches and has the text. */
   const click = async (selector: string, text = ''): Promise<void> => {
