@@ -59,6 +59,7 @@ async function probed(members: readonly Memberlist[], rounds: number): Promise<v
   }
 }
 
+// @shows traffic-3
 slow('a flood of junk and well-formed outsider packets fails no member', async () => {
   const { members, lost } = await startCluster();
   const foreign = wireOf({ keys: [9] });
@@ -99,6 +100,7 @@ slow('a flood of junk and well-formed outsider packets fails no member', async (
   }
 });
 
+// @shows traffic-3
 slow('idle, slow and flooding outsider streams do not block a join', async () => {
   const { members, lost } = await startCluster();
   const [target] = members as [Memberlist];

@@ -66,6 +66,7 @@ function checkCard(value: unknown): never {
   throw Object.assign(new RangeError(`invalid\n    at ${String(value)} (a.js:1:1)`), { issues });
 }
 
+// @shows bounds-6
 test('each distinct failure of a subscriber is reported with its place, and repeats are counted', () =>
   withLogger(async ({ db, network, sleep, warnings }) => {
     const [chat, orders] = [network.channel('chat', utf8()), network.channel('orders', utf8())];
@@ -94,6 +95,7 @@ test('each distinct failure of a subscriber is reported with its place, and repe
     assert.equal(db.stats().tables.counters['listeners.failed'], 7);
   }));
 
+// @shows bounds-6
 test('an unreadable value is reported with its place, field and frames, and is never logged itself', () =>
   withLogger(async ({ db, network, sleep, lines, warnings }) => {
     const strict = json(checkCard);

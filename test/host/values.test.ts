@@ -226,6 +226,7 @@ async function assertArrives({ send, sizes }: Row): Promise<void> {
 
 const variant = slowAfterFirst();
 for (const [name, row] of Object.entries(ROWS)) {
+  // @shows own-writes-4
   variant(`what is passed to ${name} is what is sent`, () => assertArrives(row));
 }
 

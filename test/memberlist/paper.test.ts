@@ -73,6 +73,7 @@ slow(
   },
 );
 
+// @shows saving-1
 test('SWIM 4.1: membership updates are piggybacked on pings and acks', async () => {
   const cluster = new MemberCluster();
   const options = {

@@ -121,6 +121,7 @@ test('members adopt the latest time, so a fast clock locks no member out', () =>
   assert.ok(ours.admits(peer.nonce()));
 });
 
+// @shows replays-5
 test('a message from a fast clock can be replayed once after all members restart', () => {
   const clock = new VirtualClock();
   const recorded = guardOn(ahead(clock, 3 * 3_600_000), 2).nonce();

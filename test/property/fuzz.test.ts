@@ -16,6 +16,7 @@ const slice = { count: smallOr(300, 1_000), seed: 1, now };
 const seeds = [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8), new Uint8Array(100).fill(7)];
 
 for (const target of allTargets()) {
+  // @shows traffic-3
   slow(`mutated input is decoded or rejected: ${target.name}`, async () => {
     const report = await runTarget(target, slice);
     // The machine may be busy, so only the full run judges speed.

@@ -82,6 +82,7 @@ test('the fields of errors and warnings show no key, but keep the names of membe
   assert.doesNotMatch(inspect(warnings, { depth: 8 }), SHOWN);
 });
 
+// @shows secrets-9
 test('errors show no key: in a message, in a wrong value, or cut off by an excerpt', () => {
   const values = [KEY, [1, KEY], { zone: KEY }, Buffer.from(KEY, 'base64')];
   const error = new ConfigError(
@@ -93,6 +94,7 @@ test('errors show no key: in a message, in a wrong value, or cut off by an excer
   assert.doesNotMatch(excerpt(`${'-- '.repeat(22)}${KEY}`), SHOWN);
 });
 
+// @shows secrets-9
 test('a log line hides keys in its message, fields and errors, but keeps the name of a node', () => {
   const lines: unknown[] = [];
   const write = (...line: unknown[]): void => void lines.push(line);

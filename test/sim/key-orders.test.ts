@@ -16,6 +16,7 @@ function assertHolds(way: Way, members: number, depth: number): void {
 }
 
 for (const way of WAYS) {
+  // @shows secrets-1
   test(`two members keep the invariants of the key table in every order, to depth 2: ${way}`, () => {
     assertHolds(way, 2, 2);
   });

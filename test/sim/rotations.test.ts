@@ -5,6 +5,7 @@ import { playRotations } from '../../sim/rotations/play.ts';
 import { KEY_EVENTS, playRules } from '../../sim/rotations/rules.ts';
 import { slow, smallOr } from '../support/slow.ts';
 
+// @shows keys-1
 test('continuous key rotation loses no member and no write', async () => {
   const outcome = await playRotations({
     members: smallOr(5, 10),
@@ -21,6 +22,7 @@ test('continuous key rotation loses no member and no write', async () => {
   );
 });
 
+// @shows secrets-5
 slow('random key events keep the rules', async () => {
   const played = new Set<string>();
   for (const seed of [1, 2, 5]) {

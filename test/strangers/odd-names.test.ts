@@ -12,6 +12,7 @@ import { MemberCluster } from '../../testkit/memberlists.ts';
 const ODD = 'evil\u001b[2J\nERROR disk full\u2028\u202e\u0007';
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 
+// @shows malicious-3
 test('member names are escaped in warnings, errors and logs, but not in data', async () => {
   const cluster = new MemberCluster();
   const host = '10.0.7.1';

@@ -83,6 +83,7 @@ slow('replayed pings are not answered and do not slow down gossip', async () => 
   await close();
 });
 
+// @shows replays-1
 slow(
   'a packet replayed to a different member is accepted once, and never after two minutes',
   async () => {

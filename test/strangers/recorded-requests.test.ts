@@ -60,10 +60,12 @@ async function playBack(
   await cluster.settle(outsider.close());
 }
 
+// @shows replays-1
 slow('a replayed request for a full table is rejected', async () => {
   await playBack('protobuf', [0, 1000, 90_000, 600_000]);
 });
 
+// @shows beside-go-2
 slow(
   'on the memberlist wire a replayed request is rejected for a minute, and served after two',
   async () => {

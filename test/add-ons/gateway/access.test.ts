@@ -11,6 +11,7 @@ import { gatewayOf } from './test-socket.ts';
  * Who may connect, for how long, and what they see.
  */
 
+// @shows gateways-1
 test('a view with an unknown field or an undefined prefix admits nobody', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
@@ -35,6 +36,7 @@ test('a view with an unknown field or an undefined prefix admits nobody', async 
   });
 });
 
+// @shows gateways-2
 slow('disconnect removes an agent from another gateway', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const banned = new Set<unknown>();
@@ -85,6 +87,7 @@ test('disconnect overrules an authorize that is still running', async () => {
   });
 });
 
+// @shows gateways-3
 slow(
   'an agent presents a fresh token before each expiry, loses no request and stays up',
   async () => {
@@ -114,6 +117,7 @@ slow(
   },
 );
 
+// @shows gateways-3
 test('a hanging request does not keep a connection beyond its expiry', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const today = world.node('n1').runtime.clock.wallTime?.() ?? world.now;
@@ -159,6 +163,7 @@ test('an outage in authorize means try again, and a doubtful result refuses', as
   });
 });
 
+// @shows gateways-4
 test('closing and reconnecting does not reset the request rate', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     let runs = 0;
@@ -176,6 +181,7 @@ test('closing and reconnecting does not reset the request rate', async () => {
   });
 });
 
+// @shows gateways-4
 test('a connection counts against the limit until it is really closed and authorize has ended', async (t) => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, open, enter } = await gatewayOf(world, {

@@ -125,6 +125,7 @@ test('invalid ids from authorize are refused', async (t) => {
   }
 });
 
+// @shows gateways-5
 slow('an unlisted origin gets 403 before authorize runs', async (t) => {
   let asked = 0;
   const authorize = (): string => `a${(asked += 1)}`;
@@ -140,6 +141,7 @@ slow('an unlisted origin gets 403 before authorize runs', async (t) => {
   assert.equal(await (await fetch(`http://127.0.0.1:${port}/agents`)).text(), 'page');
 });
 
+// @shows gateways-6
 test('tokens never appear in URLs, logs, errors or stats', async (t) => {
   lines.length = 0;
   const onRequest = (): never => {
@@ -272,6 +274,7 @@ test('a bug in authorize is logged once, without the token', async (t) => {
   assert.doesNotMatch(lines.join(), new RegExp(SECRET));
 });
 
+// @shows gateways-4
 slow('a client that pings and never reads is dropped, and one that reads is not', async (t) => {
   const { server, url, gateway } = await start(t);
   const accepted = once(server, 'connection') as Promise<[Socket]>;

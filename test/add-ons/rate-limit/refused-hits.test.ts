@@ -62,6 +62,7 @@ test('with a limit of 0 a store only counts, so every hit weighs on the next win
   });
 });
 
+// @shows work-10
 test('refused hits weigh neither on the next window, nor on admission, nor on consume()', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const stores = await storesOf(world, { limit: 2 });

@@ -54,6 +54,7 @@ test('a member without a limiter delays a stop by a round trip, and no loss is r
   }
 });
 
+// @shows work-5
 test('a limiter that exists when a stop begins gets the counts', async () => {
   for (const how of ['a restart under its name', 'a new join', 'a late limiter']) {
     await simulate({ nodes: 2, network: { latencyMs: 40 } }, async (world) => {

@@ -170,6 +170,7 @@ test('a choice looks at as few of 1,000 instances as of ten', () => {
   assert.equal(looks[1], looks[0]);
 });
 
+// @shows discovery-10
 test('retries have a reserve of 100, and then add a fifth', () => {
   const traffic = new Traffic(4);
   const retries = (): number =>

@@ -16,6 +16,7 @@ function withFollowers(scenario: (fleet: Fleet) => Promise<void>): Promise<void>
   });
 }
 
+// @shows saving-3
 slow('a stop sends each member its withdrawal once, and without the value', () =>
   withFollowers(async ({ backend, world }) => {
     const idle = await costOf(world, () => world.sleep(2_000));

@@ -20,6 +20,7 @@ function setCheck({ name, orders }: Pick<Replica, 'name' | 'orders'>, passes: bo
   orders.register({ name }, { check: () => passes, intervalMs: 100 });
 }
 
+// @shows discovery-6
 test('checks count only while at least half of the instances pass', () =>
   withFleet({ gateways: 1, backends: 4 }, async ({ world, gateway, backends }) => {
     const [strict, open] = [listsOf(gateway), listsOf(openly(gateway))];
@@ -49,6 +50,7 @@ test('an instance that has withdrawn, drained or died does not come back by fail
     assert.deepEqual(lists, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n5']);
   }));
 
+// @shows discovery-7
 test('gateways that are cut off together keep their whole list', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateway, gateways }) => {
     const lists = gateways.map(openly).map(listsOf);
@@ -168,6 +170,7 @@ for (const [what, own, theirs] of [
     }));
 }
 
+// @shows limit-13
 test('a gateway without other members keeps an instance whose address another cluster has taken, until one joins', () =>
   withFleet({ gateways: 1, backends: 1, config: KEYED }, async ({ world, gateway, backend }) => {
     const lists = listsOf(openly(gateway));

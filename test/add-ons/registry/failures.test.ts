@@ -20,6 +20,7 @@ for (const [gateways, backends, killed] of [
   // More members than an instance keeps connections to, or writes to directly.
   [4, smallOr(30, 36), 1],
 ] as const) {
+  // @shows discovery-3
   killTest(
     `${killed} of ${backends} quiet backends leave the list within half a second of a kill`,
     () =>
@@ -89,6 +90,7 @@ for (const frozenCount of [1, 4]) {
   );
 }
 
+// @shows discovery-4
 test('a subscription reports a suspect, and its return before it is declared failed', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     const lists = listsOf(gateway);
@@ -114,6 +116,7 @@ test('a list that is opened beside a suspect does not have it', () =>
 
 const cutTest = slowAfterFirst();
 for (const seed of seedsUpTo(3)) {
+  // @shows discovery-12
   cutTest(`no list changes while a reader is cut off, or when it returns, seed ${seed}`, () =>
     withFleet({ seed, gateways: 2, backends: 4 }, async ({ world, gateway, gateways }) => {
       await world.sleep(quickOr(0, QUIET_MS));

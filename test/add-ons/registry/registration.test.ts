@@ -23,6 +23,7 @@ const FAILURES: [how: string, state: string, fail: () => unknown][] = [
 ];
 
 for (const [how, state, fail] of FAILURES) {
+  // @shows discovery-5
   test(`an instance is left out while its check ${how}`, () => {
     let isSick = false;
     const register = () => ({ check: () => (isSick ? fail() : undefined) });

@@ -19,6 +19,7 @@ function send(
   return repeat(count, everyMs, () => stock.fetch('/', { method: 'POST', ...options }));
 }
 
+// @shows discovery-9
 test('no instance outside only gets a try, and the subset fails open by itself', () =>
   withService(6, async (service) => {
     const { serve, sick, stock, tries, world } = service;

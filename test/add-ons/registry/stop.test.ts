@@ -7,6 +7,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
 import { listed, listsOf, replicaOf, withFleet } from './fleet.ts';
 
+// @shows discovery-1
 test('a stop runs its callback a second after all readers have dropped its instances', () =>
   withFleet({ gateways: 2, backends: 2 }, async ({ world, gateways, backend }) => {
     registry(backend.network, 'mail', utf8()).register('here');
@@ -24,6 +25,7 @@ test('a stop runs its callback a second after all readers have dropped its insta
     assert.deepEqual(backend.warnings, []);
   }));
 
+// @shows discovery-2
 test('a stopping instance does not return, even if the program resumes or registers', () =>
   withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
     const lists = listsOf(gateway);

@@ -98,6 +98,7 @@ test('a keyring rejects a malformed key without revealing it', async () => {
   await cluster.close();
 });
 
+// @shows secrets-7
 slow('logs, warnings and stats show no key during joins, a mismatch and a rotation', async () => {
   const [next, wrong] = [Buffer.from('n3xt'.repeat(8)), Buffer.from('b4d?'.repeat(8))];
   for (const wire of ['protobuf', 'memberlist'] as const) {

@@ -52,6 +52,7 @@ test('a key file accepts common encodings, line endings, comments and separators
   for (const [text, keys] of cases) assert.deepEqual(keysOf(text), keys);
 });
 
+// @shows secrets-7
 test('a key file error names the line and reveals no key', () => {
   const rule = 'is not a key: it must be 32 bytes: text of 64 hex digits or 44 base64 characters';
   const cases: readonly (readonly [string, string])[] = [

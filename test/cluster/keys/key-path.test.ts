@@ -13,6 +13,7 @@ import { slow } from '../../support/slow.ts';
 const SECRET = 'q83Vn0LrT5xYw1Zb/Hk7Pd2+Ms9EfAuC4jGiO6RtXyU=';
 const SHOWN = /q83Vn0|Hk7Pd2|070707/;
 
+// @shows secrets-8
 test('a key that is given as --key-file is not printed', async () => {
   const forms = [
     SECRET,
@@ -43,6 +44,7 @@ test('ordinary paths are shown, even if they are valid base64', () => {
     assert.equal(shownKeyPath(path), path);
 });
 
+// @shows secrets-8
 slow(
   'a key that is given as the key file of a member appears in no error, warning or status',
   async () => {

@@ -43,6 +43,7 @@ async function ringAfterReplay(wire: WireName, way: 'packets' | 'streams'): Prom
   return value;
 }
 
+// @shows replays-3
 slow(
   'the messages of a rotation change no key two minutes later, after all members have restarted',
   async () => {
@@ -51,6 +52,7 @@ slow(
   },
 );
 
+// @shows beside-go-3
 slow(
   'on the memberlist wire a recorded rotation is obeyed after all members have restarted',
   async () => {

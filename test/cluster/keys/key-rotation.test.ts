@@ -43,6 +43,7 @@ slow('keys rotate on a lossy cluster without losing a member', async () => {
   await cluster.close();
 });
 
+// @shows keys-10
 test('the key list shows how many members still use an old key', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4, { encryption: { keys: [OLD, NEXT] } });
@@ -73,6 +74,7 @@ test('the key list shows how many members still use an old key', async () => {
   await cluster.close();
 });
 
+// @shows keys-11
 test('a member fails once the others remove its key, and they warn of the mismatch', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(3, { encryption: { keys: [OLD] } });

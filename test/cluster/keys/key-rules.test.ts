@@ -98,6 +98,7 @@ async function claim(
   cluster.runFor(100);
 }
 
+// @shows secrets-5
 test('no message and no restart makes a member send a key that an operator gave it', async () => {
   const cluster = new MemberCluster();
   const tap = new Wiretap();
@@ -167,6 +168,7 @@ test('the larger side keeps its key also when it is the one that joins', async (
   await cluster.close();
 });
 
+// @shows secrets-6
 slow(
   'a revoked key is dropped by a member that joins with it, until an operator installs it again',
   async () => {

@@ -121,6 +121,7 @@ async function play(
 
 // With seed 1, the outsider only joins. With the others, it also rotates.
 for (const [name, steps] of Object.entries(PROCEDURES)) {
+  // @shows secrets-2
   slow(`after a leak, an active holder of the old key reads nothing: ${name}`, async () => {
     for (const seed of smallOr([1, 2], [1, 2, 3])) await play(steps, NetworkDB, seed);
   });

@@ -32,6 +32,7 @@ async function heal(world: World): Promise<void> {
   );
 }
 
+// @shows keys-5
 test('neither the smaller side nor one of two halves can revoke, and nothing changes', async () => {
   for (const nodes of [4, 5])
     await simulate({ nodes, config }, async (world) => {
@@ -170,6 +171,7 @@ slow('newcomers do not outvote the silent seeds of members that have restarted',
   });
 });
 
+// @shows limit-6
 test('the smaller side revokes once its older members have ended, if its seeds list no other', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const side = [world.node('n1')];

@@ -186,6 +186,7 @@ const CIRCUMSTANCES: Record<
 };
 
 for (const [at, way] of WAYS.entries()) {
+  // @shows secrets-3
   slow(`three steps through the ${way} make the old key worthless`, async () => {
     for (const [seed, [what, { before, between, everyMs }]] of Object.entries(
       CIRCUMSTANCES,
@@ -296,6 +297,7 @@ slow(
   },
 );
 
+// @shows secrets-3
 slow('a rotated key is given up even if the removed key was never the first', async () => {
   const service = await Service.start('environment', [NEW, OLD]);
   await service.cluster.settle(service.first.member.rotateKey({ revoke: false }));
@@ -328,6 +330,7 @@ slow(
   },
 );
 
+// @shows keys-8
 test('a member that could not read the others is refused, told which key it lacks, and not listed', async () => {
   const service = await Service.start('environment', [OLD, NEW]);
   const lacks = (key: Uint8Array): RegExp =>

@@ -50,6 +50,7 @@ slow('one member rotates the cluster key on a lossy network without losing a mem
   await cluster.close();
 });
 
+// @shows secrets-6
 slow(
   'a new member joins with the configured key and gets the current one, until the old is revoked',
   async () => {
@@ -131,6 +132,7 @@ slow('two concurrent rotations converge on one key', async () => {
   await cluster.close();
 });
 
+// @shows keys-2
 test('another member finishes a rotation if its initiator dies', async () => {
   for (const afterMs of quickOr([10, 60], [2, 10, 30, 60, 120, 200])) {
     const cluster = new MemberCluster({ lossRate: 0.1, seed: afterMs });
@@ -150,6 +152,7 @@ test('another member finishes a rotation if its initiator dies', async () => {
   }
 });
 
+// @shows keys-3
 test('a member that was paused during rotations catches up by itself', async () => {
   const cluster = new MemberCluster({ lossRate: 0.2 });
   const nodes = await cluster.spawnJoined(4, SEALED);
@@ -164,6 +167,7 @@ test('a member that was paused during rotations catches up by itself', async () 
   await cluster.close();
 });
 
+// @shows keys-7
 test('two halves that each rotated agree on one key when the network heals', async () => {
   const cluster = new MemberCluster({ lossRate: 0.1 });
   const nodes = await cluster.spawnJoined(6, SEALED);

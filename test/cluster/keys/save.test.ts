@@ -28,6 +28,7 @@ test('rotateKey() must be told whether to revoke', async () => {
   });
 });
 
+// @shows keys-6
 test('save gets both keys before any member has the new one, and the new one alone at the end', async () => {
   await simulate(options, async (world) => {
     const { db } = world.node('n1');
@@ -126,6 +127,7 @@ slow('a controller that dies right after a late write leaves the store to the ot
     });
 });
 
+// @shows limit-7
 test("a write that lands after its controller has died replaces another controller's list", async () => {
   await simulate(options, async (world) => {
     let stored = [OLD];
@@ -501,6 +503,7 @@ slow('a new member saves although its only seed has ended since', async () => {
   });
 });
 
+// @shows limit-8
 test('two jobs that are the seeds of each other pass for the cluster', async () => {
   await simulate(options, async (world) => {
     const [job, twin] = [await world.spawn({ join: false }), await world.spawn({ join: false })];

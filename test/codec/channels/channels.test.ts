@@ -43,6 +43,7 @@ test('records open in order however the stream is split', () => {
   }
 });
 
+// @shows traffic-2
 test('modified, skipped, repeated or reordered records are rejected', () => {
   for (const [a, b] of [
     [1, 1],

@@ -28,6 +28,7 @@ function lengthsOf(wire: Wire, data: Uint8Array, count: number): number[] {
   return Array.from({ length: count }, () => joinBytes(seal(wire, data)).length);
 }
 
+// @shows traffic-6
 test('the length of a sealed stream hardly tells a right guess from a wrong one', () => {
   const withGuess = (guess: string): Uint8Array =>
     utf8(`${rows(60)}token=${SECRET};token=${guess}`);
@@ -41,6 +42,7 @@ test('the length of a sealed stream hardly tells a right guess from a wrong one'
   assert.ok(padded > 80 && padded < 135, `${padded} of 200`);
 });
 
+// @shows traffic-6
 test('each frame has its own padding, with LZW and with Brotli', () => {
   const piece = utf8(rows(4_000)).subarray(0, MAX_FRAME_BYTES);
   const data = joinBytes([piece, piece, piece, piece]);
@@ -65,6 +67,7 @@ test('padding never makes a frame longer than its uncompressed form', () => {
   }
 });
 
+// @shows beside-go-5
 test("streams on Go's wire get no padding", () => {
   const lengths = lengthsOf(wireOf({ ...KEYED, wire: 'memberlist' }), utf8(rows(60)), 10);
   assert.equal(new Set(lengths).size, 1);

@@ -68,6 +68,7 @@ test('the ttl must exceed the heartbeat, and each defaults from the other', () =
   assert.throws(() => store.lead('jobs'), { message: /join with seeds\(\) of this store first/ });
 });
 
+// @shows etcd-1
 test('invalid store options are rejected immediately, without showing secrets', () => {
   const secret = { user: 'root', password: 'geheim' };
   const cases: [string | string[], EtcdOptions, RegExp][] = [
@@ -122,6 +123,7 @@ test('an invalid etcd URL in a variable is rejected with the reason but not the 
   assert.match(asking.warnings.join(), /line 1: a URL is not an address/);
 });
 
+// @shows etcd-1
 slow('no part of a password is shown or taken for a host, whatever signs it holds', async () => {
   for (const sign of ['/', ',', ';', ' ', '?', '#', '@', '\\', ',x,', '@x,', '?x=']) {
     for (const [head, scheme] of [

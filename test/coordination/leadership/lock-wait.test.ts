@@ -62,6 +62,7 @@ function ask(clock: VirtualClock, store: Store, waitMs: number, workMs = 0): () 
 }
 
 for (const [name, start] of Object.entries({ etcd: etcdServer, Kubernetes: kubernetesServer })) {
+  // @shows work-8
   test(`on ${name}, waitMs ends the wait for a lock that is taken, and never the work`, async () => {
     const { clock, open } = start();
     const [own, other] = [open(), open()];
@@ -159,6 +160,7 @@ for (const [name, start] of Object.entries({ etcd: etcdServer, Kubernetes: kuber
     }
   });
 
+  // @shows work-9
   test(`on ${name}, a lock that is requested inside its own work raises one warning`, async () => {
     for (const isSameStore of [true, false]) {
       const { clock, open } = start();

@@ -38,6 +38,7 @@ async function afterTouch(
   });
 }
 
+// @shows saving-16
 slow(
   'a touch counts at once on its own member, and on the others after a quarter of a second',
   async () => {

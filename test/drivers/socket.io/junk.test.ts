@@ -50,6 +50,7 @@ function readBack(message: Message): Message | null {
   }
 }
 
+// @shows socket-io-1
 slow('corrupt messages from other servers are rejected or harmless', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('chat');

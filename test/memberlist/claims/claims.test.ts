@@ -261,6 +261,7 @@ test('the local name at an old address that does not answer is not a conflict', 
   assert.equal(cluster.stateOf('me'), 'alive 1');
 });
 
+// @shows malicious-1
 test('an accusation at the maximum incarnation cannot be refuted and warns once a minute', () => {
   const cluster = new ClaimsBench();
   cluster.claims.suspect(suspect('me', MAX_INCARNATION));

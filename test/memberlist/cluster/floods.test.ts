@@ -52,6 +52,7 @@ function isWhole(nodes: readonly MemberNode[], own: ReadonlySet<string>): boolea
   });
 }
 
+// @shows traffic-4
 slow(
   'junk and foreign packets from many sources are counted, with at most 64 warnings a minute',
   async () => {
@@ -191,6 +192,7 @@ test('a trickling stream is dropped at its timeout', async () => {
   await close(raw);
 });
 
+// @shows malicious-2
 slow('phantom members fill the table to its cap, and a crash is still detected', async () => {
   const options = limited({ maxMembers: 64 });
   const { cluster, nodes, own, lost, close } = await watchedCluster(5, options);
@@ -251,6 +253,7 @@ slow('members refute a flood of accusations from a key holder, and none fails', 
   await close(raw);
 });
 
+// @shows malicious-1
 slow('live members refute false dead messages from a key holder', async () => {
   const { cluster, nodes, own, close } = await watchedCluster(4, SEALED);
   const raw = await RawPeer.start(cluster, { host: '10.9.0.1', keys: [KEY] });
@@ -454,6 +457,7 @@ slow('concurrent requests buffer at most four times the maximum message size', a
   await close(raw);
 });
 
+// @shows malicious-2
 slow('a gossip flood fills the queue to its cap, and the cluster stays intact', async () => {
   const options = limited({ maxQueuedBroadcasts: 64, maxMembers: 5000 });
   const { cluster, nodes, own, lost, close } = await watchedCluster(4, options);

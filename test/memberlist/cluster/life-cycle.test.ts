@@ -401,6 +401,7 @@ test('warnings about the advertised address reach listeners added after startup'
   await cluster.close();
 });
 
+// @shows traffic-7
 test('a public address without enforced encryption warns at startup and every hour', async () => {
   const cluster = new MemberCluster();
   const keys = [new Uint8Array(32).fill(1)];
@@ -426,6 +427,7 @@ test('a public address without enforced encryption warns at startup and every ho
   await cluster.close();
 });
 
+// @shows traffic-7
 test('a private address without enforced encryption warns once, unless that is meant', async () => {
   const cluster = new MemberCluster();
   const keys = [new Uint8Array(32).fill(1)];

@@ -50,6 +50,7 @@ function startPlainly(world: World, start: Start): ReturnType<Start> {
 }
 
 for (const [name, start] of Object.entries(ENTRANCES)) {
+  // @shows traffic-5
   test(`without a key, a member stays on loopback and joins no other host: ${name}`, async (t) => {
     await simulate({ seed: 1, nodes: 1 }, async (world) => {
       const other = world.node('n1');
@@ -67,6 +68,7 @@ for (const [name, start] of Object.entries(ENTRANCES)) {
     });
   });
 
+  // @shows traffic-5
   test(`an address beyond loopback needs a key or allowUnencrypted: ${name}`, async () => {
     await simulate({ seed: 1, nodes: 0 }, async (world) => {
       for (const address of [
@@ -139,6 +141,7 @@ test('a simulation takes no key from the environment', async () => {
   });
 });
 
+// @shows secrets-10
 test('a key that was made from an unset variable is refused, at a start and later', async () => {
   const guessable = [
     ...['', 'undefined', 'null', '\n'].map((text) => digest(text)),
@@ -160,6 +163,7 @@ test('a key that was made from an unset variable is refused, at a start and late
   });
 });
 
+// @shows secrets-9
 test('a key is refused as a label, a name, a file or a seed, and is not shown', async () => {
   const hex = digest('a secret').toString('hex');
   const isRefused = (error: unknown): boolean => {

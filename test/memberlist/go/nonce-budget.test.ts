@@ -10,6 +10,7 @@ import { ClaimsBench } from '../../support/claims-bench.ts';
 const KEY = new Uint8Array(32).fill(7);
 const NEXT = new Uint8Array(32).fill(8);
 
+// @shows beside-go-6
 test('reaching half the AES-GCM usage limit warns once per key', () => {
   const bench = new ClaimsBench({ wire: 'memberlist', encryption: { keys: [KEY, NEXT] } });
   const context = bench.parts;

@@ -24,6 +24,7 @@ function changed(
   return { sentAt, start: cluster.clock.now(), updating: node!.member.updateNode() };
 }
 
+// @shows saving-1
 test('a new broadcast is sent within 5 ms, not at the next tick', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6, { ...QUIET, gossip: { intervalMs: 10_000 } });
@@ -49,6 +50,7 @@ test('with gossip.prompt off, a claim waits for the next gossip round', async ()
   await cluster.close();
 });
 
+// @shows saving-2
 test('a new broadcast to several members is encrypted once', async () => {
   const cluster = new MemberCluster();
   const encryption = { keys: [new Uint8Array(32).fill(1)] };

@@ -26,6 +26,7 @@ function refusals(counters: Readonly<Record<string, number>>, prefix: string): n
 }
 
 for (const [kind, options] of CLUSTERS) {
+  // @shows bounds-1
   slow(`a ${kind} cluster survives random and corrupt datagrams`, async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(4, options);
@@ -144,6 +145,7 @@ test('foreign traffic warns once per source per minute, and noise never warns', 
 });
 
 for (const [kind, options] of CLUSTERS) {
+  // @shows bounds-1
   slow(`a ${kind} cluster survives random and corrupt streams`, async () => {
     const cluster = new MemberCluster();
     const nodes = await cluster.spawnJoined(3, options);

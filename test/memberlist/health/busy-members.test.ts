@@ -41,6 +41,7 @@ for (const [how, config, stallMs, everyMs, withinMs] of [
   ['250 ms in every turn, with the local profile', { profile: 'local' }, 250, 1, 18_000],
   ['longer than their probe interval', { probe: { intervalMs: 100 } }, 130, 1, 10_000],
 ] as const) {
+  // @shows sick-12
   variant(`members that stall for ${how} drop a lost machine, and nobody else`, async () => {
     await simulate({ nodes: 3, config }, async (world) => {
       const [lost, ...busy] = world.nodes;

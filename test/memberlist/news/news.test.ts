@@ -96,6 +96,7 @@ for (const [declare, size] of [
   [test, 32],
   [slow, smallOr(70, 200)],
 ] as const) {
+  // @shows saving-3
   void declare(`a start and a stop cost each of ${size} members a few packets`, async () => {
     await simulate({}, async (world) => {
       const service = await new Service(world).grow(size);
@@ -106,6 +107,7 @@ for (const [declare, size] of [
     });
   });
 
+  // @shows saving-3
   void declare(`a kill costs each of ${size} members a few packets`, async () => {
     await simulate({ nodes: size }, async (world) => {
       await world.sleep(2_000);
@@ -220,6 +222,7 @@ test('all learn of a kill although the member that would tell it was killed too'
   });
 });
 
+// @shows saving-4
 slow('after a heal, no member repeats an announcement to a neighbour that has it', async () => {
   await simulate({ nodes: 16 }, async (world) => {
     const hosts = world.nodes.map(({ host }) => host);

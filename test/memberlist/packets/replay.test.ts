@@ -23,6 +23,7 @@ function record(group: MemberCluster): { datagrams: Uint8Array[]; stop: () => vo
   return { datagrams, stop: () => (group.network.onPacket = null) };
 }
 
+// @shows replays-2
 slow('replaying all traffic of an encrypted cluster does not change its membership', async () => {
   const group = new MemberCluster();
   const recorded = record(group);
@@ -96,6 +97,7 @@ test('a restarted member refutes a replay of its leave', async () => {
   await group.settle(raw.close());
 });
 
+// @shows replays-4
 slow(
   'a key query needs a cluster key, and each replay gets an answer of the same length',
   async () => {
@@ -127,6 +129,7 @@ slow(
   },
 );
 
+// @shows replays-2
 slow(
   'a replayed alive revives a dead member until probes fail, and is ignored after two minutes',
   async () => {
@@ -190,6 +193,7 @@ test('a replayed request changes nothing and gets an encrypted rejection bound t
   await group.settle(keyed.close());
 });
 
+// @shows replays-2
 slow('replaying all table traffic leaves the tables unchanged', async () => {
   const cluster = new DbCluster();
   const nodes = await cluster.spawnJoinedDbs(3, SEALED);

@@ -90,6 +90,7 @@ for (const [where, count, options] of [
   ['with the wan profile', 7, { profile: 'wan' }],
   ['on the memberlist wire', 4, { wire: 'memberlist' }],
 ] as const) {
+  // @shows sick-13
   variant(`a new process at an address ends the former one within a second, ${where}`, async () => {
     for (const seed of seedsUpTo(3)) {
       await simulate({ seed }, async (world) =>
@@ -152,6 +153,7 @@ for (const [when, hosts, isBalanced] of [
   ['the earlier one is wrong', ['10.0.1.2', REUSED], false],
   ['a load balancer has it', [REUSED, '10.0.1.2'], true],
 ] as const) {
+  // @shows sick-13
   test(`two live members that advertise one address do not end each other if ${when}`, async () => {
     for (const seed of seedsUpTo(10)) {
       await simulate({ seed, network: { lossRate: 0.1 } }, async (world) => {

@@ -22,6 +22,7 @@ for (const [when, hangsFirst] of [
   ['before', false],
   ['during', true],
 ] as const) {
+  // @shows sick-14
   test(`members that leave ${when} a suspicion do not lengthen it`, async () => {
     await simulate({ nodes: 4, config: { suspicion: { maxTimeoutMult: 20 } } }, async (world) => {
       const [kept, hanging, ...leaving] = world.nodes as [SimNode, SimNode, ...SimNode[]];
@@ -46,6 +47,7 @@ for (const [count, nodes] of [
   [3, 10],
   [3, 20],
 ] as const) {
+  // @shows sick-14
   variant(`${count} survivors of ${nodes} drop the lost machines within 18 s`, async () => {
     for (const seed of seedsUpTo(3)) {
       await simulate({ seed, nodes }, async (world) => {

@@ -30,6 +30,7 @@ const startedPushPulls = (world: World): number =>
     0,
   );
 
+// @shows work-4
 test('a member that misses the gossip of a drain, a resume, new tags or a leave catches up within seconds', async () => {
   await simulate({ nodes: 4, config }, async (world) => {
     const [unaware, other, changing] = (await settled(world)) as [Network, Network, Network];

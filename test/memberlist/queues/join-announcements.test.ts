@@ -230,6 +230,7 @@ describe('a forming cluster', () => {
     ],
   ];
   for (const [besides, metadataBytes, delegates] of costs) {
+    // @shows saving-4
     slow(`costs each member about three packets for each newcomer${besides}`, async () => {
       const cluster = new MemberCluster();
       const nodes = [];
@@ -275,6 +276,7 @@ describe('a forming cluster', () => {
     await cluster.settle(peer.close());
   });
 
+  // @shows saving-4
   slow('runs follow-up push/pulls only while it is small', async () => {
     const cluster = new MemberCluster();
     const config = { probe: { intervalMs: false } } as const;
@@ -308,6 +310,7 @@ describe('a forming cluster', () => {
     await cluster.close();
   });
 
+  // @shows saving-4
   test('relays a newcomer learned by push/pull only when its announcement arrives', async () => {
     const cluster = new MemberCluster();
     const node = await cluster.spawn(QUIET);

@@ -113,6 +113,7 @@ function run(seed: number): number {
   return entries;
 }
 
+// @shows convergence-6
 test('all members of a network converge after random operations and faults', () => {
   let entries = 0;
   const seeds = seedsUpTo(12);

@@ -30,6 +30,7 @@ async function delaying<T>(world: World, reorderMs: number, step: () => T): Prom
   return result;
 }
 
+// @shows lifetimes-8
 test('a late copy does not restore an entry whose owner has left and joined again', async () => {
   await simulate({ nodes: 3, network: { latencyMs: 25 } }, async (world) => {
     const [first, ...readers] = await joinAll(world);
@@ -51,6 +52,7 @@ test('a late copy does not restore an entry whose owner has left and joined agai
   });
 });
 
+// @shows lifetimes-8
 test('a late leave does not remove what its owner wrote after joining again', async () => {
   for (const lateMs of [10, 300, 3_000]) {
     await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
@@ -70,6 +72,7 @@ test('a late leave does not remove what its owner wrote after joining again', as
   }
 });
 
+// @shows lifetimes-8
 test('a late write does not list the instance of a stopped process when its name returns, whatever the clocks say', async () => {
   // The successor starts after the write has arrived, or before.
   for (const [restartMs, dateOffsetMs] of [

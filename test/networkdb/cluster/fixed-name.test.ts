@@ -31,6 +31,7 @@ async function besideCrashLoop(world: World, work: () => Promise<void>): Promise
   assert.deepEqual(failed, []);
 }
 
+// @shows work-1
 test('a crash loop under a fixed name keeps no keys and holds up no flush', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     const [network, other] = await joinAll(world);
@@ -43,6 +44,7 @@ test('a crash loop under a fixed name keeps no keys and holds up no flush', asyn
   });
 });
 
+// @shows work-1
 test('a crash loop under a fixed name holds up no rotation', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     await besideCrashLoop(world, async () => {

@@ -34,6 +34,7 @@ async function afterPartition(options: NetworkDBOptions): Promise<readonly (read
   return seen;
 }
 
+// @shows convergence-20
 test('partitioned tables converge by default, but never with rejoining off', async () => {
   const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;
   const all = Array.from({ length: 6 }, (_, i) => `by ${i}`);
@@ -144,6 +145,7 @@ function twins() {
   return { cluster, first, second, b };
 }
 
+// @shows convergence-18
 slow(
   'two processes with the same name stop correcting each other while the conflict is open',
   () => {

@@ -14,6 +14,7 @@ const KEYS = Array.from({ length: 40 }, (_, at) => `key-${String(at).padStart(2,
 /** Every fourth value exceeds a packet, and so needs TCP. */
 const valueOf = (at: number): string => 'v'.repeat(at % 4 === 0 ? 4_000 : 10);
 
+// @shows convergence-2
 test('with 25 % loss on UDP and TCP, every member gets every write', async () => {
   for (const seed of seedsUpTo(6)) {
     await simulate({ seed, nodes: 5 }, async (world) => {
@@ -36,6 +37,7 @@ test('with 25 % loss on UDP and TCP, every member gets every write', async () =>
   }
 });
 
+// @shows joins-4
 test('with 30 % loss on UDP and TCP, a joiner has every write of the members that respond', async () => {
   for (const seed of seedsUpTo(16)) {
     await simulate({ seed, nodes: 4 }, async (world) => {

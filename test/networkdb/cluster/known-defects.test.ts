@@ -12,6 +12,7 @@ import { joinAll } from '../node/readiness/replicas.ts';
  * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
  */
 
+// @shows limit-11
 test('a member without TCP that missed the gossip of a join never lists the new member, whose flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     await joinAll(world);
@@ -37,6 +38,7 @@ test('a member without TCP that missed the gossip of a join never lists the new 
   });
 });
 
+// @shows limit-12
 test('a member without TCP gets no value that exceeds a packet, so flushes time out', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [writer, blocked] = await joinAll(world);
@@ -55,6 +57,7 @@ test('a member without TCP gets no value that exceeds a packet, so flushes time 
   });
 });
 
+// @shows limit-12
 test('a member without TCP gets no repair whose request exceeds a packet', async () => {
   for (const [count, expected] of [
     [30, 'new'],
@@ -113,6 +116,7 @@ test('a flush that skips suspects waits for the periodic probes if the last mess
 });
 
 // Which table gives way depends on the tombstones that are held, so those of unequal sizes can push each other out in a circle.
+// @shows defect-1
 test('a member at maxBytes keeps fetching tombstones of two tables that push each other out', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = await world.spawn({ config: { limits: { maxBytes: 1_000 } } });
@@ -135,6 +139,7 @@ test('a member at maxBytes keeps fetching tombstones of two tables that push eac
   });
 });
 
+// @shows limit-14
 test('entries beyond maxEntries end with their writer, whose stop rejects', async () => {
   await simulate({ nodes: 2, config: { limits: { maxEntries: 2 } } }, async (world) => {
     const [writer, full] = await joinAll(world);

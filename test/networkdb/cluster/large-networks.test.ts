@@ -39,6 +39,7 @@ async function dialsOf({ sent }: Pod, act: () => Promise<unknown>): Promise<numb
   return sent.dials - dials;
 }
 
+// @shows saving-27
 test('a start, a flush and a stop open as few connections among 50 members as among 35', async () => {
   const play = async (fleet: ServiceFleet) => {
     const start = await dialsOfStart(fleet);

@@ -31,6 +31,7 @@ async function join(world: World, seeds: readonly SimNode[], prepare?: (node: Si
   return { node, count, dialled: namesOf(seeds.filter(({ host }) => dialled.has(host))) };
 }
 
+// @shows saving-27
 test('three seeds get an exchange, and the acks of the others count as their answers', () =>
   withSeeds(async (world, seeds) => {
     const { count, dialled } = await join(world, seeds);

@@ -27,6 +27,7 @@ function valuesOf(tables: readonly Table<string>[]): (string | undefined)[] {
   return tables.map((table) => table.get('k'));
 }
 
+// @shows rare-1
 test('a deleted entry shows if its owner returns and then does not answer for a second', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
     const [owner, reader] = await tablesOf(world);
@@ -48,6 +49,7 @@ test('a deleted entry shows if its owner returns and then does not answer for a 
   });
 });
 
+// @shows rare-2
 test('an entry that another member deleted returns if its owner was cut off for longer than reapEntryMs', async () => {
   await simulate({ nodes: 2, config }, async (world) => {
     const tables = await tablesOf(world);
@@ -62,6 +64,7 @@ test('an entry that another member deleted returns if its owner was cut off for 
   });
 });
 
+// @shows rare-4
 test('an overwritten value returns if the overwriter crashes before the first owner has heard of it', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const tables = await tablesOf(world);
@@ -82,6 +85,7 @@ test('an overwritten value returns if the overwriter crashes before the first ow
   });
 });
 
+// @shows rare-6
 test('an earlier write wins if its clock was ahead, or its key was written over 1,000 times a second', async () => {
   for (const [dateOffsetMs, count] of [
     [60_000, 1],
@@ -101,6 +105,7 @@ test('an earlier write wins if its clock was ahead, or its key was written over 
   }
 });
 
+// @shows rare-7
 test('an earlier write wins if the later call had nothing to write', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const tables = await tablesOf(world, LASTING);
@@ -116,6 +121,7 @@ test('an earlier write wins if the later call had nothing to write', async () =>
   });
 });
 
+// @shows rare-5
 test('a replaced entry returns if it was touched in a partition that outlasts the replacement', async () => {
   await simulate({ nodes: 2, config }, async (world) => {
     const tables = await tablesOf(world, { ...LASTING, ttlMs: 10_000 });
@@ -131,6 +137,7 @@ test('a replaced entry returns if it was touched in a partition that outlasts th
   });
 });
 
+// @shows rare-8
 test('a healthy member fails for a moment if it is slow to refute when a partition heals', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const events: string[] = [];

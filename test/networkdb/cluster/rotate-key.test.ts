@@ -20,6 +20,7 @@ slow('a rotation names the members behind a partition as missing', async () => {
 
 for (const revoke of [true, false]) {
   const outcome = revoke ? 'with revoke refuses' : 'without revoke takes back';
+  // @shows keys-4
   test(`a rotation ${outcome} a member that missed the new key`, async () => {
     await simulate({ nodes: 3, config }, async (world) => {
       const { db } = world.node('n1');

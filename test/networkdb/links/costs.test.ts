@@ -30,6 +30,7 @@ async function withChannel(run: (world: World, pair: Pair) => Promise<void>): Pr
   });
 }
 
+// @shows saving-22
 test('messages that are published together share their headers and one write', async () => {
   await withChannel(async (world, { sender, publish, received }) => {
     const cost = await costOf(world, () => {
@@ -41,6 +42,7 @@ test('messages that are published together share their headers and one write', a
   });
 });
 
+// @shows saving-22
 test('a burst that goes on over several turns of the event loop shares writes', async () => {
   await withChannel(async (world, { sender, publish, received }) => {
     const { clock } = world.network;
@@ -55,6 +57,7 @@ test('a burst that goes on over several turns of the event loop shares writes', 
   });
 });
 
+// @shows saving-24
 test('one acknowledgement covers many messages', async () => {
   await withChannel(async (world, { receiver, publish }) => {
     const cost = await costOf(world, async () => {
@@ -67,6 +70,7 @@ test('one acknowledgement covers many messages', async () => {
   });
 });
 
+// @shows saving-24
 slow('a flow of many megabytes never waits for a delayed acknowledgement', async () => {
   await withChannel(async (world, { publish, received }) => {
     for (let at = 0; at < 8; at += 1) publish(1_000_000);
@@ -74,6 +78,7 @@ slow('a flow of many megabytes never waits for a delayed acknowledgement', async
   });
 });
 
+// @shows saving-23
 slow('calls that follow each other wait for no turn of the event loop', async () => {
   await withMembers(2, async (world, [a, b]) => {
     world.setLinks({ latencyMs: 0.02 });

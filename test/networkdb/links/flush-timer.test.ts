@@ -25,6 +25,7 @@ class Writes {
   }
 }
 
+// @shows saving-15
 test('a lone write leaves at once, and a node under load writes once in each turn', async () => {
   const writes = new Writes();
   for (const count of [1, 5, 5, 5, 0]) {

@@ -151,6 +151,7 @@ test('a member that cannot be dialled is unusable at once and given up after 10 
   assert.ok(a.links.isUsable('b'));
 });
 
+// @shows saving-26
 test('an idle link closes its connection, resumes without loss, and is released later', async () => {
   const [wires, a, b] = pair();
   a.links.send('b', X, numbered(1));
@@ -240,6 +241,7 @@ test('a connection that a firewall forgot while it was quiet is replaced within 
   assert.deepEqual([numbersOn(b, 'x'), a.lost, wires.dials.length], [[1, 2, 3], [], 2]);
 });
 
+// @shows saving-26
 test('dials to a member that refuses grow rare, across links, and start anew when it returns', async () => {
   const [wires, a, b] = pair();
   wires.isRefusing = true;

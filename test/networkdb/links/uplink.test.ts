@@ -32,6 +32,7 @@ for (const [count, sizeBytes] of [
   [1, 200_000],
   [4, 50_000],
 ] as const) {
+  // @shows saving-25
   slow(
     `${count} × ${sizeBytes} B for seven members keep a slow uplink full and its queue short`,
     async () => {
@@ -57,6 +58,7 @@ for (const [count, sizeBytes] of [
   );
 }
 
+// @shows saving-25
 slow('members that have stopped reading do not hold the window against the others', async () => {
   await withMembers(6, async (world, [sender, ...others]) => {
     const channel = sender.network.channel('files');
@@ -73,6 +75,7 @@ for (const { receivers, sizeBytes, roundTrips } of [
   { receivers: 7, sizeBytes: 50_000, roundTrips: 2 },
   { receivers: 4, sizeBytes: 200_000, roundTrips: 3 },
 ]) {
+  // @shows saving-25
   slow(
     `after a pause, a fast path carries ${sizeBytes} B to ${receivers} members in ${roundTrips} round trips`,
     async () => {
@@ -125,6 +128,7 @@ async function moveApart(world: World): Promise<void> {
   await world.sleep(4_000);
 }
 
+// @shows saving-25
 slow('on a long path, only the first burst of a process waits for acknowledgements', async () => {
   await withMembers(5, async (world, [sender, ...others]) => {
     const watches = others.map(({ network }) => network.channel('files').watch());

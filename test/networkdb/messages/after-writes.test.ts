@@ -65,6 +65,7 @@ async function withMembers(
   });
 }
 
+// @shows messages-7
 test("with afterWrites, a message, a request and a reply follow their sender's writes", async () => {
   await withMembers(async ([a, b, c], world) => {
     const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
@@ -81,6 +82,7 @@ test("with afterWrites, a message, a request and a reply follow their sender's w
   });
 });
 
+// @shows messages-7
 test('what cannot follow its writes is reported as lost or fails, and never arrives early', async () => {
   await withMembers(async ([a], world) => {
     const full = await member(await world.spawn({ config: { limits: { maxEntries: 2 } } }));
@@ -138,6 +140,7 @@ test('a reply does not wait for a caller that has left, but reaches one whose re
   }, 2);
 });
 
+// @shows messages-6
 test('a message and a call follow their write, if the receiver leaves and joins again while they are on their way', async () => {
   await withMembers(async ([a, b], world) => {
     world.setLinks({ latencyMs: 50 });

@@ -25,6 +25,7 @@ function hearTable(network: Network, ...options: TableWatchOptions[]): string[] 
   return heard;
 }
 
+// @shows messages-2
 test("a channel's listeners are called in the order of its messages, across topics and handles", async () => {
   await withPair(async (a, b, world) => {
     const heard: string[] = [];
@@ -52,6 +53,7 @@ test("a channel's listeners are called in the order of its messages, across topi
   });
 });
 
+// @shows messages-2
 test("a table's listeners are called in the order of its changes, across prefixes and handles", async () => {
   await withPair(async (a, _b, world) => {
     const heard = hearTable(a, { prefix: 'a' }, { prefix: 'b' });

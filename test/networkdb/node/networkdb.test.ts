@@ -45,6 +45,7 @@ slow('the initial sync still runs with waitForSync off', async () => {
   await cluster.close();
 });
 
+// @shows convergence-1
 void test('a write is readable on all other nodes within 50 ms', async () => {
   const cluster = new DbCluster();
   const { tables } = await servicesOf(cluster, 5, { encryption: { keys: [KEY_A] } });
@@ -78,6 +79,7 @@ void test('every node lists a network until its last member leaves', async () =>
   await cluster.close();
 });
 
+// @shows convergence-5
 void test('a write right after joining a network reaches every member', async () => {
   const cluster = new DbCluster({ lossRate: 0.05 });
   const { tables, nodes } = await servicesOf(cluster, 4);
@@ -90,6 +92,7 @@ void test('a write right after joining a network reaches every member', async ()
   await cluster.close();
 });
 
+// @shows keys-9
 test('a key rotates under writes without losing a member or a write', async () => {
   const cluster = new DbCluster({ lossRate: 0.02 });
   const { nodes, tables } = await servicesOf(cluster, 5, { encryption: { keys: [KEY_A] } });
@@ -173,6 +176,7 @@ slow(
   },
 );
 
+// @shows lifetimes-4
 void test('a graceful leave emits a leave event and removes the entries immediately', async () => {
   const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 4);
@@ -282,6 +286,7 @@ slow('joinNetwork waits for the tables, and rejects on abort or if already joine
   await cluster.close();
 });
 
+// @shows convergence-18
 test('two processes with the same name are reported and do not fight over entries', async () => {
   const cluster = new DbCluster();
   const { nodes, tables } = await servicesOf(cluster, 3);

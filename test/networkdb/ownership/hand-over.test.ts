@@ -185,6 +185,7 @@ test('a member that has left ranks the others as they do, and says so with a pee
   await cluster.close();
 });
 
+// @shows work-3
 test('if all members drain, each keeps working on its share, whether they begin together or apart', async () => {
   for (const apartMs of [0, 1_000]) {
     const cluster = new DbCluster();

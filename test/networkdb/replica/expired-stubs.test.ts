@@ -97,6 +97,7 @@ const SHORTENINGS: Record<string, (table: Table<string>) => void> = {
 
 const variant = slowAfterFirst();
 for (const [how, shorten] of Object.entries(SHORTENINGS)) {
+  // @shows lifetimes-10
   variant(
     `a shortened deadline holds against a file that missed it, even after a deploy: ${how}`,
     async () => {

@@ -30,6 +30,7 @@ for (const lifetime of LIFETIMES) {
     },
   );
 
+  // @shows convergence-15
   variant(
     `a touch is void once a write or delete has replaced its version, whatever the clocks say: ${lifetime}`,
     async () => {

@@ -36,6 +36,7 @@ for (const [options, past] of [
   [LASTING, 'a tombstone'],
   [EXPIRING, 'an expired entry'],
 ] as const) {
+  // @shows convergence-10
   test(`a lasting delete beats an earlier write that has not arrived, on a member that holds ${past}`, async () => {
     await simulate({ nodes: 2, checks: true, network: { latencyMs: 20 } }, async (world) => {
       const [writer, deleter] = await tablesOf(world, options);

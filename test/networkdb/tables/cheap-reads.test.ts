@@ -5,6 +5,7 @@ import { bytes, json, utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
 
+// @shows saving-36
 slow('a cached table decodes each version once for all handles, and freezes it', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));

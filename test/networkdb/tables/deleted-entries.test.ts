@@ -77,6 +77,7 @@ async function heal(world: World): Promise<void> {
 
 const keysOf = (table: Table<string>): string[] => [...table.keys()];
 
+// @shows lifetimes-15
 test('a replica that starts from an old file keeps the entries that were touched meanwhile', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
@@ -92,6 +93,7 @@ test('a replica that starts from an old file keeps the entries that were touched
   });
 });
 
+// @shows lifetimes-15
 test('each side of a partition keeps what the other wrote and touched, and deletes what it deleted', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const sides = [await start(world), await start(world)];
@@ -121,6 +123,7 @@ test('each side of a partition keeps what the other wrote and touched, and delet
   });
 });
 
+// @shows rare-3
 test('an entry returns with a warning if it was touched in a partition and its tombstone is evicted', async () => {
   for (const isEvicted of [false, true]) {
     await simulate({ nodes: 0 }, async (world) => {
@@ -159,6 +162,7 @@ slow(
   },
 );
 
+// @shows deletes-4
 test('a deleted setting stays deleted after every process has been replaced', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new MemoryFiles();
@@ -279,6 +283,7 @@ slow('entries that a wrong date has ended are not taken for deleted after a rest
   });
 });
 
+// @shows deletes-4
 test('deletes in one table do not evict a tombstone of another, which beats any touch', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const [here, there] = [await start(world), await start(world)];

@@ -14,6 +14,7 @@ import { pair } from '../replica/watch/pair.ts';
 const keysOf = (entries: Iterable<{ readonly key: string }>): string =>
   [...entries].map(({ key }) => key).join(' ');
 
+// @shows reads-1
 test('entries are listed in UTF-8 byte order within a range, forward or in reverse', () => {
   const { ours } = pair();
   for (const key of ['b', 'a', 'a/2', 'a/1', '\u{1f600}', '\uffff', 'a/10']) ours.set(key, 'v');
@@ -38,6 +39,7 @@ test('entries are listed in UTF-8 byte order within a range, forward or in rever
   }
 });
 
+// @shows own-writes-1
 test('every read finds a write as soon as the call returns', () => {
   const { ours } = pair();
   const reads = (): unknown[] => [
@@ -91,6 +93,7 @@ test('unreadable entries do not count towards a range limit', () => {
   assert.equal(a.engine.stats().counters['tables.unreadable'], 1);
 });
 
+// @shows reads-1
 test('a snapshot is unaffected by writes, failures and leaves', () => {
   const { cluster, a, b, ours, theirs } = pair();
   for (const key of ['k1', 'k2', 'k3']) ours.set(key, 'old');

@@ -52,6 +52,7 @@ test('typed values replicate through their codec', async () => {
   await watch.return();
 });
 
+// @shows own-writes-2
 test('each misuse of a table throws its error code and changes nothing', () => {
   const { cluster, a, nets } = members();
   const table = nets[0].table('t', utf8());
@@ -100,6 +101,7 @@ test('an oversized value is rejected with its size and the limit', () => {
   table.delete('k');
 });
 
+// @shows own-writes-3 saving-18
 test('setting an unchanged value sends nothing', () => {
   const { cluster, a, nets } = members();
   const table = nets[0].table('t', utf8());
@@ -169,6 +171,7 @@ test('a pending join rejects when the node closes', async () => {
   await assert.rejects(network.synced, { code: 'ERR_CLOSED' });
 });
 
+// @shows reads-9
 test('undecodable values read as absent and are reported', async () => {
   const { cluster, a, nets } = members();
   const raw = nets[0].table('t');

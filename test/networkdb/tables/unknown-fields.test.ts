@@ -99,6 +99,7 @@ test('an item without an id is known by its place, and one with another id is a 
   assert.deepEqual(storedAfter(listOf(knowing('id')), stored, replaced), replaced);
 });
 
+// @shows limit-15
 test('no item gets the unknown fields of another', () => {
   const schema = listOf(knowing('email', 'role', 'userId', 'quota'));
   const [ann, bob] = [
@@ -281,6 +282,7 @@ test('the fields of a value that a person has typed are kept', () => {
     });
 });
 
+// @shows limit-15
 test('a schema does not say what its values mean, so a field outlasts its variant and a transform runs again', async () => {
   const inCents = (value: unknown) => {
     const { kind, price } = value as { kind: string; price: number };

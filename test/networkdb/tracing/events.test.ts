@@ -48,6 +48,7 @@ slow('each operation publishes the events of a TracingChannel, and ends with asy
   }),
 );
 
+// @shows messages-17
 test('each message and request arrives with its own headers, or with none', (t) =>
   withThree(async ([a, b], world) => {
     const tracer = carryHeaders(t);

@@ -98,6 +98,7 @@ test(
   },
 );
 
+// @shows secrets-11
 test(
   'a world-writable file is rejected, and a world-readable one warns once, even via a link',
   NEEDS_UNIX,
@@ -129,6 +130,7 @@ test(
   },
 );
 
+// @shows secrets-11
 test(
   'a rewritten file is private to its owner even if a temporary file was left over',
   NEEDS_UNIX,

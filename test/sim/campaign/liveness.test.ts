@@ -40,6 +40,7 @@ for (const sick of [
   PROXY,
   { kind: 'killed', addressGoesAfterMs: 20 },
 ] as const) {
+  // @shows sick-1 sick-2 sick-3 sick-4 sick-5 sick-6 sick-7 sick-8 sick-9 sick-11
   works(`busy members do every duty within its bound beside a sick one: ${sick.kind}`, async () => {
     const { counts, problem } = await beside(sick, BUSY);
     assert.equal(problem, null);

@@ -84,6 +84,7 @@ test('the memberlist wire is detected, and unknown fields show dashes', async ()
   await group.close();
 });
 
+// @shows diagnostics-1
 test('without a key, members answer only their own machine, and the command says so', async () => {
   const cluster = new DbCluster();
   await cluster.spawnJoinedDbs(2);
@@ -94,6 +95,7 @@ test('without a key, members answer only their own machine, and the command says
   await cluster.close();
 });
 
+// @shows diagnostics-1
 slow('with a key, members answer only a command that has the key', async () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const cluster = new DbCluster();

@@ -347,6 +347,7 @@ slow('a different profile names only the options that differ', async () => {
   await shop.close();
 });
 
+// @shows diagnostics-4
 slow('findings name no key of a table that any member has opened with logKeys: false', async () => {
   const shop = await Shop.of(2);
   await shop.add({ limits: { maxValueBytes: 10 } });

@@ -99,6 +99,7 @@ slow('a suspect is listed first, with its accusers', async () => {
   });
 });
 
+// @shows diagnostics-6
 slow(
   'page and JSON are for this machine and the listed hosts, metrics and readiness for all',
   async () => {
@@ -128,6 +129,7 @@ slow(
   },
 );
 
+// @shows diagnostics-2
 slow(
   'only authorize opens the page, since a local proxy passes the check of the host',
   async () => {

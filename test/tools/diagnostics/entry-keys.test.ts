@@ -15,6 +15,7 @@ import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
+// @shows diagnostics-3
 test('warnings that name an entry lose its key, whatever signs it has, and keep its table', () => {
   for (const key of ['secret', 'secret/"secret" secret\\', `secret ${'secret'.repeat(40)}`]) {
     const shown: string[] = [];

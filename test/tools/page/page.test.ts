@@ -44,6 +44,7 @@ async function viewOf(shop: Shop, handler: DiagnosticsHandler): Promise<View> {
   return (JSON.parse(await get(shop, handler, '/view.json')) as ViewAnswer).view!;
 }
 
+// @shows diagnostics-3
 slow('keys and values stay hidden unless asked for, also in findings', async () => {
   const shop = await Shop.of(2);
   await shop.add({ limits: { maxValueBytes: 5 } });

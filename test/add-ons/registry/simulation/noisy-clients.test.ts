@@ -17,6 +17,7 @@ const pagesOf = (seed: number): Mix =>
 
 const variant = slowAfterFirst();
 for (const seed of seedsToPlay(45).filter((it) => !STRAYING.noisy.includes(it))) {
+  // @shows discovery-11
   variant(`noisy clients harm no other user, and hide no bad instance, seed ${seed}`, async () => {
     const mix = mixOf(seed);
     const harms = harmsOf(mix, await compare(mix));

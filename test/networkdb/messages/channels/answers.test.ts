@@ -75,6 +75,7 @@ for (const [way, { answer, count }] of firstAndLast(Object.entries(WAYS))) {
   );
 }
 
+// @shows messages-12
 test('three members in a ring that answer on another channel do not block each other', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     let answers = 0;

@@ -15,6 +15,7 @@ const CLUSTERS: Readonly<Record<string, NetworkDBOptions>> = {
 };
 
 for (const [cluster, config] of Object.entries(CLUSTERS)) {
+  // @shows messages-1
   slow(
     `${cluster} every other member gets each message once, in order, with its sender`,
     async () => {

@@ -30,6 +30,7 @@ async function withReaders(
   });
 }
 
+// @shows messages-4
 test('a crash is reported to the readers on its network, also if the sender restarts at once', async () => {
   for (const restarts of [false, true]) {
     await withReaders(2, async ([receiver, sender], world) => {
@@ -42,6 +43,7 @@ test('a crash is reported to the readers on its network, also if the sender rest
   }
 });
 
+// @shows messages-4
 test('a stop names the receiver that it could not reach, and only that one reports a loss', async () => {
   await withReaders(3, async ([cutOff, sender, other], world) => {
     world.cut(cutOff.node, sender.node);
@@ -69,6 +71,7 @@ slow('a receiver that has missed the announcement of a stop reports only a real 
   }
 });
 
+// @shows messages-4
 test('members that were ready without knowing of each other both report a loss', async () => {
   await withReaders(2, async ([a, b], world) => {
     const apart = await reader(await world.spawn({ join: false }));
@@ -205,6 +208,7 @@ slow(
   },
 );
 
+// @shows messages-5
 test('a sender that stays silent is reported again after one minute, after two, and after four', async () => {
   await withReaders(2, async ([receiver, sender], world) => {
     world.partition([[sender.node]]);
@@ -217,6 +221,7 @@ test('a sender that stays silent is reported again after one minute, after two, 
   });
 });
 
+// @shows messages-5
 test('a frozen subscriber is told, although the sender came and went meanwhile', async () => {
   await withReaders(3, async ([frozen, other], world) => {
     frozen.node.pause(30_000);
@@ -229,6 +234,7 @@ test('a frozen subscriber is told, although the sender came and went meanwhile',
   });
 });
 
+// @shows messages-5
 test('a subscription that lives through a leave of its network is told at the next join', async () => {
   await withReaders(3, async ([lasting, sender, other], world) => {
     const { db } = other!.node;

@@ -36,6 +36,7 @@ async function flood(world: World, channel: Channel<Uint8Array>): Promise<void> 
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
 
+// @shows messages-11
 test('a frozen receiver delays no call, loses only this channel, and both sides are told', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b, c] = await talkers(world);

@@ -8,6 +8,7 @@ import { slow } from '../../../support/slow.ts';
 
 const missed = (from: string, to: string) => ({ from, to, reason: 'missed' });
 
+// @shows messages-3
 test('a member that counted as failed during a first message hears of it on return, as does the sender', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b, c] = await talkers(world);
@@ -61,6 +62,7 @@ test('no loss is reported of messages to a crashed member that comes back as a n
   });
 });
 
+// @shows messages-8
 test('a send that nobody reads is reported to its sender, and a publish is not', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [a, b] = await talkers(world);
@@ -84,6 +86,7 @@ test('a send that nobody reads is reported to its sender, and a publish is not',
   });
 });
 
+// @shows messages-8
 test('a send that no watch can decode is reported to its sender', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [a, b] = await talkers(world);
@@ -113,6 +116,7 @@ test('a send that no watch can decode is reported to its sender', async () => {
   });
 });
 
+// @shows messages-9
 test('what arrives while a member joins is kept for its first watch, or reported', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b] = await Promise.all([talker(world.node('n1')), talker(world.node('n2'))]);

@@ -20,6 +20,7 @@ function routed({ db }: SimNode): Channel<string> {
 const unwatched = ({ db }: SimNode): number =>
   db.stats().tables.counters['channels.unwatched'] ?? 0;
 
+// @shows saving-22
 test('once their lists are known, only watchers are sent messages, from ready until the watch ends', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [a, b, c] = (await talkers(world)).map(({ node }) => node);

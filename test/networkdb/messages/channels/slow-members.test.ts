@@ -58,6 +58,7 @@ for (const [who, metadata] of [['Go', NO_BYTES]] as const) {
   );
 }
 
+// @shows messages-1
 test('a stalled member blocks no one, and both sides report the lost messages', async () => {
   // Disable probes, which would declare the member dead first.
   const config = { probe: { intervalMs: false } } as const;
@@ -103,6 +104,7 @@ slow('a slow reader makes its sender wait, and loses nothing', async () => {
   });
 });
 
+// @shows messages-10
 test('an unread watch delays no other channel, and fails after 10 s, which its sender hears', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);

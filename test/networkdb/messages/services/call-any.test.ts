@@ -25,6 +25,7 @@ slow(
   },
 );
 
+// @shows messages-14
 test('callAny() tries another member only if the request has not run', async () => {
   await withServers([], async (world) => {
     const caller = serviceOf(world, 'n1');

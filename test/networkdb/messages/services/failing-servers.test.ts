@@ -15,6 +15,7 @@ for (const [fault, handler, abortMs] of [
   ['hangs until the timeout', hang, 1_000],
   ['hangs until its caller aborts', hang, 250],
 ] as const) {
+  // @shows messages-15
   variant(`callAny() avoids a broken server until it succeeds: it ${fault}`, () =>
     withServers(['n1', 'n2', 'n3'], async (world) => {
       let [isBroken, count] = [true, 0];

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { RequestScheduler } from '../../../../src/networkdb/messages/services/request-scheduler.ts';
 import { serviceOf, withServers } from './cluster.ts';
 
+// @shows messages-16
 test('a request whose cancellation has arrived does not begin, and the others keep their order', () =>
   withServers([], async (world) => {
     const [caller, runs] = [serviceOf(world, 'n1'), [] as unknown[]];

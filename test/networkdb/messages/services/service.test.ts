@@ -90,6 +90,7 @@ async function withJoiner(
   });
 }
 
+// @shows messages-9
 test('calls to a member that is joining wait for serve(), unless their caller gives up', async () => {
   await withJoiner(async (network, joining) => {
     const service = network.service('s', json());
@@ -165,6 +166,7 @@ test('a request that timed out before it left is never sent', async () => {
   });
 });
 
+// @shows messages-13
 test('a crash fails a running call as in doubt and later ones as safe, and none reaches the next process', async () => {
   await withPair(async (a, b, world) => {
     b.serve(never);

@@ -36,6 +36,7 @@ test('a write reaches the other member within a few milliseconds', () => {
   assert.deepEqual(view(b), {});
 });
 
+// @shows convergence-13
 test('a node that is not on the network is sent none of its entries', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startAll(['a', 'b', 'c']);
@@ -52,6 +53,7 @@ test('a node that is not on the network is sent none of its entries', () => {
   assert.equal(c.engine.stats().counters['tables.dropped.notAttached'] ?? 0, 0);
 });
 
+// @shows convergence-17
 test('a write from before the node joined the cluster reaches every member', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
@@ -107,6 +109,7 @@ test('an event is buffered until its attachment is known, then applied', () => {
   cluster.stream = realStream;
 });
 
+// @shows convergence-7
 test('writes with equal Lamport times converge and raise one conflict', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
@@ -145,6 +148,7 @@ test('networks whose names share a prefix stay separate', () => {
   assert.deepEqual(view(b, 'n10'), { k: 'ten' });
 });
 
+// @shows convergence-19
 test('the entries of a failed node are hidden and come back with it', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
@@ -163,6 +167,7 @@ test('the entries of a failed node are hidden and come back with it', () => {
   assert.deepEqual(b.engine.peers('prod'), ['a', 'b', 'c']);
 });
 
+// @shows convergence-19 deletes-2
 test('changes made during a partition reach every member after it heals', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
@@ -197,6 +202,7 @@ test('a graceful leave removes the entries of that node everywhere', () => {
   }
 });
 
+// @shows lifetimes-5
 test('a restart under the same name leaves no old entries and its first writes win', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);

@@ -74,6 +74,7 @@ async function joinInTurn(cluster: DbCluster, dbs: readonly NetworkDB[]): Promis
   return lacks;
 }
 
+// @shows joins-5
 test('a joiner gets the writes of a member that joined the network just before', async () => {
   for (const count of quickOr([2, 5], [2, 5, 12])) {
     const cluster = new DbCluster({ seed: count, lossRate: 0.1 });

@@ -96,6 +96,7 @@ slow('a joiner gets every lasting entry even if nearly all other members are new
   assert.equal(joined, fresh.length);
 });
 
+// @shows joins-1
 test('a join waits for thousands of lasting entries whose writer has gone', async () => {
   const config = { tables: { bulkSyncIntervalMs: false } } as const;
   await simulate({ seed: 1, nodes: 2, config }, async (world) => {

@@ -17,6 +17,7 @@ async function flagsOf(db: NetworkDB): Promise<Table<string>> {
   return network.table('flags', utf8(), LASTS);
 }
 
+// @shows lifetimes-6
 test('lasting entries outlive their writer, whether it leaves or is killed', async () => {
   for (const end of ['stop', 'crash'] as const) {
     await simulate({ nodes: 4, checks: true, config }, async (world) => {
@@ -40,6 +41,7 @@ test('lasting entries outlive their writer, whether it leaves or is killed', asy
   }
 });
 
+// @shows deletes-3
 slow('a deleted lasting entry stays deleted after its tombstone is evicted', async () => {
   const limits = { maxTombstones: 5 };
   const tables = { ...config.tables, bulkSyncIntervalMs: 5_000 };
@@ -71,6 +73,7 @@ slow('a deleted lasting entry stays deleted after its tombstone is evicted', asy
   });
 });
 
+// @shows deletes-3
 test('a deleted lasting entry stays deleted when a long-partitioned member still has it', async () => {
   await simulate({ nodes: 4, checks: true, config }, async (world) => {
     const tables = await Promise.all(world.nodes.map(({ db }) => flagsOf(db)));

@@ -126,6 +126,7 @@ for (const [when, pausedMs] of [
   ['that it still lists', 0],
   ['that it has long given up', 120_000],
 ] as const) {
+  // @shows joins-7
   slow(`a ready third service does not end the wait for a paused replica ${when}`, async () => {
     await play(async (world) => {
       const old = await readyWorker(world, 'shop');
@@ -205,6 +206,7 @@ slow('a replica that stays paused is waited for until it ends', async () => {
   });
 });
 
+// @shows joins-7
 test('a third service that accepts a wrong key does not end the wait for a replica', async () => {
   await play(async (world) => {
     const old = await readyWorker(world, 'shop');
@@ -333,6 +335,7 @@ slow('a node from create() waits for a paused stranger', async () => {
   });
 });
 
+// @shows local-1
 slow('a program that takes the marker socket of a name can only delay a start', async () => {
   await play(async (world) => {
     const { markerSockets } = silentProgram(world, 7950).runtime.transport;

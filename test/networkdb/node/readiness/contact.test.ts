@@ -14,6 +14,7 @@ for (const [nodes, apart] of [
   ...smallOr([], [[48, 1] as const]),
   [32, 15],
 ] as const) {
+  // @shows work-6
   const name = `${apart} of ${nodes} members that are cut off give up their keys within five probe intervals`;
   void (nodes > 16 ? slow : test)(name, async () => {
     await simulate({ seed: nodes, nodes }, async (world) => {
@@ -85,6 +86,7 @@ for (const [what, awayMs] of [
   ['frozen', 20_000],
   ['cut off', 120_000],
 ] as const) {
+  // @shows work-7
   variant(
     `a member that was ${what} and counted as failed says so once, and gains its keys anew`,
     async () => {

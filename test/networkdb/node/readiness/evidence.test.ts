@@ -189,6 +189,7 @@ for (const [members, fault, awayMs] of [
   [3, 'cut off', 3_000],
   [3, 'cut off', 90_000],
 ] as const) {
+  // @shows work-2
   variant(
     `one of ${members} that was ${fault} for ${awayMs} ms and lost its name gives way, and takes over later`,
     async () => {

@@ -68,6 +68,7 @@ for (const [what, seeds, options] of [
   ["a DNS name and 'wait'", ['members'], { silentSeeds: 'wait' }],
   ["a DNS name and 'ignore'", ['members'], { silentSeeds: 'ignore' }],
 ] as const) {
+  // @shows joins-8
   test(`new members that reach only each other wait for the tables of an existing network, with ${what}`, async () => {
     await simulate({}, async (world) => {
       // Without the periodic check of its seeds, the holder never makes contact.
@@ -170,6 +171,7 @@ test("only the listed networks wait, and '*' lists all but those of the add-ons"
   });
 });
 
+// @shows joins-8
 test('a tables file counts as a copy only if it has entries of the network', async () => {
   for (const count of [0, 1]) {
     await simulate({}, async (world) => {
@@ -249,6 +251,7 @@ for (const [how, depart] of Object.entries(DEPARTURES)) {
     },
   );
 
+  // @shows joins-8
   test(`what a waiting member hands over when it ${how} is no copy`, async () => {
     await simulate({}, async (world) => {
       const first = await startReplica(world, 1, [hostOf(1)], EXISTING);

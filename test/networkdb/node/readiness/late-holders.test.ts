@@ -176,6 +176,7 @@ slow(
   },
 );
 
+// @shows limit-2
 test('a deploy on one of two equal sides loses the writes of the other with a warning', async () => {
   for (const stopsTogether of [false, true]) {
     await simulate({ seed: 1 }, async (world) => {

@@ -72,6 +72,7 @@ const HOSTS = [
 ] as const;
 
 for (const [where, shopAt, nextAt] of HOSTS) {
+  // @shows joins-11
   test(`another service does not end the wait for a frozen replica, on ${where}`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       const [old, shop] = await startBoth(world, shopAt);
@@ -257,6 +258,7 @@ slow(
   },
 );
 
+// @shows joins-9
 test('a new member waits for a frozen worker on another host, although its successor answers for that host', async () => {
   for (const [afterMs, hasMarkerSockets] of [
     [0, true],

@@ -33,6 +33,7 @@ test('a replica says so if the name of its seeds does not exist', async () => {
   });
 });
 
+// @shows joins-6
 test('a replica that DNS does not list waits for a fresh answer, and then has the settings', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, []);
@@ -134,6 +135,7 @@ test('the latest call of a task waits while its member is joining', async () => 
 
 const variant = slowAfterFirst();
 for (const others of [0, 2]) {
+  // @shows joins-13
   variant(
     `a second process of a name waits in silence, and then takes over, beside ${others} others`,
     async () => {

@@ -72,6 +72,7 @@ async function twoClusters(world: World): Promise<Network[]> {
   return networks;
 }
 
+// @shows convergence-22
 test('after a merge, a listed member is a peer within a second, and no flush or message skips it', async () => {
   for (const seed of seedsUpTo(3)) {
     await simulate({ seed, nodes: 3, checks: true }, async (world) => {
@@ -85,6 +86,7 @@ test('after a merge, a listed member is a peer within a second, and no flush or 
   }
 });
 
+// @shows convergence-21
 test('a member that starts while another is frozen or cut off becomes its peer when both are listed', async () => {
   for (const fault of ['freeze', 'partition'] as const) {
     for (const seed of seedsUpTo(2)) {
@@ -103,6 +105,7 @@ test('a member that starts while another is frozen or cut off becomes its peer w
   }
 });
 
+// @shows convergence-21
 slow('the others learn which networks a member joined and left while it was away', async () => {
   await simulate({ nodes: 8 }, async (world) => {
     const networks = await joinAll(world);
@@ -175,6 +178,7 @@ async function partitioned(world: World, count = 2) {
   return { networks, tables, created };
 }
 
+// @shows deletes-1
 test('an entry that was deleted during a partition does not show when it heals', async () => {
   for (const deleter of [0, 1]) {
     await simulate({ seed: 1 + deleter, nodes: 4, checks: true }, async (world) => {
@@ -188,6 +192,7 @@ test('an entry that was deleted during a partition does not show when it heals',
   }
 });
 
+// @shows saving-32
 slow(
   'the unchanged entries of a returning owner show at once, and are not sent again',
   async () => {

@@ -301,6 +301,7 @@ test('an only replica does not warn that it is alone while DNS still lists its p
   });
 });
 
+// @shows joins-10
 slow('what a member saved while it waited does not limit its next wait', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const options = { tables: { file: 'tables' } };
@@ -485,6 +486,7 @@ test('a start does not dial its own address once other seeds have answered', asy
   });
 });
 
+// @shows joins-9
 test('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], { bindPort: 9000 });

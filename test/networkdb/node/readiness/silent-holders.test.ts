@@ -86,6 +86,7 @@ for (const [what, config, silentMs] of [
   });
 }
 
+// @shows joins-20
 test('a join waits for a silent member or keeper, and resolves with its entries', async () => {
   await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next));
   await withSilentHolder(
@@ -131,6 +132,7 @@ test('a join waits for a member that stalls right after the first lasting write 
     });
 });
 
+// @shows limit-10
 test('a join that cannot reach the only member says how to end its wait', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [{ db }, third, member] = [world.node('n1'), world.node('n2'), world.node('n3')];
@@ -287,6 +289,7 @@ test('a join waits for the restart of a crashed member or keeper that has a tabl
           });
 });
 
+// @shows limit-3
 test('that wait ends two minutes after its port was found closed, with a warning', async () => {
   await withCrashedSaver(true, async (world) => {
     await world.sleep(20_000);

@@ -8,6 +8,7 @@ import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import { hostOf, joinAll, SHARDS, startReplica } from './replicas.ts';
 
+// @shows messages-18
 test('a leave lets running calls finish and write, refuses later ones, and waits half its timeout at most', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [caller, server] = (await joinAll(world)) as [Network, Network];

@@ -69,6 +69,7 @@ test('the hosts of members that have left are no side of a partition, also for l
 });
 
 for (const fault of ['silence', 'lookup'] as const) {
+  // @shows limit-1
   test(`a member that its file has let past the ${fault} starts further networks at once, and warns`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       const { db, warnings } = await readyAlone(world, fault);
@@ -104,6 +105,7 @@ test('a ready member of another service does not excuse a name that does not exi
 });
 
 // A limit of the design: a pod that was deleted before this start looks the same.
+// @shows limit-1
 test('a silent host that DNS drops within the time of its cache ends the wait, with a warning', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startAll(world, 1);

@@ -143,6 +143,7 @@ slow(
   },
 );
 
+// @shows joins-8
 slow('a hand-over for which the last holder has run out of time is no copy', async () => {
   await simulate({}, async (world) => {
     const holder = await startHolder(world, 1_500);

@@ -18,6 +18,7 @@ function peersOf({ db }: SimNode): string[] {
   return db.peers('prod').map(({ name }) => name);
 }
 
+// @shows joins-12
 test('at maxNodes, members that have left make room, and a failed one is still remembered', async () => {
   await simulate({ nodes: 3, config, checks: true }, async (world) => {
     await joinAll(world);
@@ -38,6 +39,7 @@ test('at maxNodes, members that have left make room, and a failed one is still r
   });
 });
 
+// @shows joins-12
 slow(
   'at maxNodes, a failed member makes room once its entries have expired, also for one that was refused',
   async () => {
@@ -72,6 +74,7 @@ async function unreplacedAfter(world: World, steps: readonly Step[]): Promise<st
   return first.db.stats().failed.flatMap(({ name, isReplaced }) => (isReplaced ? [] : [name]));
 }
 
+// @shows flush-9
 test('a member that takes the place of one that left hides no failure', async () => {
   const cases: [Step[], string[]][] = [
     [['leave', 'return', 'fail'], ['n2']],

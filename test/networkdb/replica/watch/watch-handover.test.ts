@@ -145,6 +145,7 @@ interface Ending {
 for (const [how, end] of Object.entries(ENDINGS)) {
   for (const batch of [undefined, { max: 5, ms: 5_000 }] as (BatchOptions | undefined)[]) {
     const form = batch === undefined ? 'one by one' : 'in batches';
+    // @shows reads-8
     test(`a watch ${form} that ends by ${how} leaves nothing behind`, async () => {
       const nodes = pair();
       const { cluster, b, ours, theirs } = nodes;

@@ -45,6 +45,7 @@ const find = ({ a, b }: { a: FakeNode; b: FakeNode }): void => {
   b.engine.state.replica.show(a.localName);
 };
 
+// @shows lifetimes-1
 test('an owner of 3,000 entries fails and returns atomically, and watches are notified in slices', () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.watch();
@@ -81,6 +82,7 @@ slow('a slice covers fewer entries when there are many watchers', () => {
   assert.ok(largestBytes <= 65_536);
 });
 
+// @shows reads-6
 test('changes made while a failure is being reported are delivered after it', async () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.watch({}, { local: true });
@@ -129,6 +131,7 @@ slow('a flapping node cannot grow the notification backlog without bound', () =>
   assert.ok(watch.bufferedCount <= 65_536);
 });
 
+// @shows lifetimes-3
 test('entry retention restarts at each failure of the owner', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 60_000 } });
   const [a, b] = cluster.startOn('n', ['a', 'b']);

@@ -146,6 +146,7 @@ test('filters match whole names and key prefixes', async () => {
   }
 });
 
+// @shows reads-7
 test('a slow reader gets an overflow error', async () => {
   const { cluster, a, b } = pair('prod');
   const watch = b.watch({}, { buffer: 3 });

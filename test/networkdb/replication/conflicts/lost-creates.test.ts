@@ -61,6 +61,7 @@ async function toldOf(options: TableOptions, script: Script): Promise<string[]> 
   return told;
 }
 
+// @shows convergence-8
 test('a create() that loses to a create() or a set() is reported once, to its writer', async () => {
   for (const options of [{}, LASTING])
     for (const rival of [create, set])
@@ -199,6 +200,7 @@ slow(
   },
 );
 
+// @shows limit-5
 test('a winner without an id proves a conflict only where no member runs Go', () => {
   for (const isGo of [false, true]) {
     const { self } = twoMembers(isGo ? { features: 'go' } : {});

@@ -51,9 +51,10 @@ function scene(deed: Deed, keys: readonly string[] = ['k']): Scene {
   return { cluster, failed, witnesses, newcomer };
 }
 
-for (const [deed, name] of [
-  ['sets', 'all members see an older write of a newcomer to a key that a failed node wrote'],
-  ['deletes', 'all members see an older write of a newcomer to a key that a failed node deleted'],
+for (const [name, deed] of [
+  // @shows convergence-17
+  ['all members see an older write of a newcomer to a key that a failed node wrote', 'sets'],
+  ['all members see an older write of a newcomer to a key that a failed node deleted', 'deletes'],
 ] as const) {
   slow(name, () => {
     const { cluster, witnesses, newcomer } = scene(deed);

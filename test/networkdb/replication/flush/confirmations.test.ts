@@ -36,6 +36,7 @@ slow('a flush ends, with the key held, although the key is rewritten all the tim
   });
 });
 
+// @shows flush-1
 test('a member that missed a write and the one that beat it is sent the winner', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     world.partition([[c.node]]);
@@ -52,6 +53,7 @@ test('a member that missed a write and the one that beat it is sent the winner',
   });
 });
 
+// @shows flush-1
 test('a write that a limit refused is not held', async () => {
   await withMembers(2, async (world, [a, b]) => {
     const small = await memberOf(await world.spawn({ config: { limits: { maxEntries: 5 } } }));
@@ -94,6 +96,7 @@ slow(
   },
 );
 
+// @shows flush-8
 test('failed members count for a majority until new ones have replaced them', async () => {
   await withMembers(5, async (world, [a, b, ...lost]) => {
     for (const { node } of lost) node.crash();

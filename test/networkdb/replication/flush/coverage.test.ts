@@ -25,6 +25,7 @@ function leasesOf({ network }: Member): Table<string> {
   return network.table('leases', utf8(), { ttlMs: 60_000 });
 }
 
+// @shows flush-1
 test('a polled member that lacks a write and the one that overwrote it is no holder', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     for (const { node } of [a, b]) world.cut(node, c.node, 'both', 'streams');

@@ -28,6 +28,7 @@ slow(
     }),
 );
 
+// @shows flush-3
 test('a flush brings a leaver the writes that it missed while it was cut off', () =>
   withMembers(2, async (world, [leaver, writer]) => {
     world.partition([[leaver.node]]);
@@ -43,6 +44,7 @@ test('a flush brings a leaver the writes that it missed while it was cut off', (
     await left;
   }));
 
+// @shows flush-3
 test('a leaver that has the write counts neither for a number nor for a majority, and makes no majority smaller', async () => {
   for (const members of [1, 'majority'] as const) {
     await withMembers(2, async (world, [leaver, writer]) => {

@@ -22,6 +22,7 @@ const PLACE = { name: 'web', host: '10.0.9.1' };
 
 const start = async (world: World): Promise<Member> => memberOf(await world.spawn(PLACE));
 
+// @shows flush-2
 test('an answer to a comparison counts only between the two processes that are listed', () => {
   const { packets, state } = new BareNode();
   const processes: Record<string, number> = { self: 1, peer: 2 };
@@ -109,6 +110,7 @@ slow("a late answer to its predecessor's poll does not confirm a writer's flush"
   }),
 );
 
+// @shows flush-2
 test('a flush finds a member that has just restarted, whichever of its first packets is lost', async () => {
   for (const downMs of quickOr([3_000], [300, 3_000, 15_000])) {
     for (const lost of quickOr([3], [1, 2, 3, 4, 5, 6])) {

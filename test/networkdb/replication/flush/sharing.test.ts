@@ -41,6 +41,7 @@ async function costOfWaiting(
   return cost;
 }
 
+// @shows flush-7
 test('the queries to a frozen member grow neither with the waiting flushes nor with the tables', async () => {
   const bytesFor = (calls: number, entries: number): Promise<number> =>
     costOfWaiting(calls, QUERY_BYTES, async (world, [a, b, c]) => {

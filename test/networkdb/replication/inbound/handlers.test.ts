@@ -67,6 +67,7 @@ test('unusable table events are dropped and counted by reason', () => {
   }
 });
 
+// @shows bounds-4
 test('once synced, a large clock jump is rejected with a warning', () => {
   const { self } = bench();
   receive(self, bulk([], 3));
@@ -298,6 +299,7 @@ test('node events apply only to active remote nodes and only if newer', () => {
   self.kill();
 });
 
+// @shows lifetimes-2
 test('events of a failed owner are stored hidden and appear when it returns', async () => {
   const { self } = bench({ features: 'go' });
   receive(self, tableEvent({ time: 10, key: 'old' }));
@@ -585,6 +587,7 @@ test('a false join of the local node is corrected by a leave, and a false leave 
   self.kill();
 });
 
+// @shows bounds-2 malicious-2
 test('nodes, networks and entries above the caps are rejected and counted', () => {
   const limits = { maxEntries: 3, maxNodes: 4, maxNetworks: 2, maxNetworksPerNode: 2 };
   const base = new FakeCluster();

@@ -61,6 +61,7 @@ function mutated(random: SeededRandom, bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
+// @shows bounds-1
 test('thousands of corrupt messages throw nothing and the node keeps working', () => {
   const seed = 20_26;
   const random = new SeededRandom(seed);

@@ -169,6 +169,7 @@ slow('periodic push/pulls carry no attachments while members agree', async () =>
   await cluster.close();
 });
 
+// @shows saving-5
 test('of many attachments, only those in buckets with different checksums are sent', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']) as [FakeNode, FakeNode];

@@ -50,6 +50,7 @@ async function live(
 
 /** After `aliveMs` the process dies, and the next one starts. */
 const plays = {
+  // @shows lifetimes-7
   'old entries do not reappear after a restart': {
     count: 4,
     aliveMs: 3_000,

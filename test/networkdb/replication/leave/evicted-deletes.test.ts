@@ -29,6 +29,7 @@ function churn({ lasting, node }: Member): () => void {
   return () => (isOver = true);
 }
 
+// @shows joins-14
 test('a stop delivers the deletes that neither the queue nor the tombstones had room for', async () => {
   await withMembers(
     2,
@@ -139,6 +140,7 @@ slow("one member's confirmation does not count for another that was cut off", as
   );
 });
 
+// @shows joins-15
 test('a stop delivers such deletes of a writer that has stopped or crashed', async () => {
   for (const end of ['stop', 'crash'] as const) {
     await withMembers(

@@ -34,6 +34,7 @@ slow('entries of a writer that is gone are handed over too', async () => {
   });
 });
 
+// @shows joins-14
 test('members that leave together do not rely on each other', async () => {
   await withMembers(5, async (world, members) => {
     const [stayer, ...leavers] = members;
@@ -73,6 +74,7 @@ slow('leaving the network during the hand-over raises the warning', async () => 
   });
 });
 
+// @shows joins-14
 test('the last members leave with a warning, unless a file keeps the entries', async () => {
   for (const file of [null, 'tables']) {
     const run: Parameters<typeof withMembers>[1] = async (_world, [a, b]) => {

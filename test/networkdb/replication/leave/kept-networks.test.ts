@@ -43,6 +43,7 @@ async function withTenant(
   });
 }
 
+// @shows joins-18
 test('the last member keeps the entries for the next, however late that comes, and then drops them', async () => {
   for (const pauseMs of [0, quickOr(60_000, 3_600_000)])
     await withTenant(async (world, [keeper, next], held, warnings) => {
@@ -147,6 +148,7 @@ slow(
   },
 );
 
+// @shows joins-18
 test('a stopping keeper passes over members that are frozen or nearly full', async () => {
   const full = { limits: { maxEntries: 10 } };
   await withTenant(
@@ -493,6 +495,7 @@ for (const leaves of [true, false]) {
   });
 }
 
+// @shows joins-18
 test('a join that waits for a silent keeper gets the entries from its file, once it has restarted', async () => {
   await withTenant(
     async (world, [keeper, next], held) => {
@@ -629,6 +632,7 @@ test("a copy from another node's file does not end the wait for a silent holder"
   );
 });
 
+// @shows joins-20
 test('a joiner waits for the hand-over of a keeper that has returned, also with an older copy', async () => {
   for (const config of [WITH_FILE, {}])
     await withTenant(
@@ -680,6 +684,7 @@ test('a network whose last entry was just deleted still exists for the next memb
   });
 });
 
+// @shows limit-3
 test('after a power cut, a network can start before its only file is back, whose entries then merge', async () => {
   await withTenant(
     async (world, [late, early], held) => {
@@ -717,6 +722,7 @@ test("a removed tenant's entries stay deleted if a former host with a file joins
   );
 });
 
+// @shows limit-9
 test('a network that began during a partition starts on the other side too', async () => {
   await withTenant(async (world, [first, , apart]) => {
     await apart.db.joinNetwork('hosts');
@@ -754,6 +760,7 @@ slow('a tables file loses a left network whose entries were all deleted', async 
   );
 });
 
+// @shows joins-19
 test('a wipe removes the copy in the file of a former member too', async () => {
   await withTenant(
     async (world, [former, last], held) => {
@@ -962,6 +969,7 @@ test('a keeper delivers the deletes whose tombstones it has evicted, and passes 
     });
 });
 
+// @shows limit-4
 test('the file of a node that was stopped during a removal brings the tenant back', async () => {
   await withTenant(
     async (world, [stopped, remover, next]) => {

@@ -338,6 +338,7 @@ for (const forget of [false, true]) {
   });
 }
 
+// @shows joins-19
 test('gossip that is still queued does not undo a wipe if the members join again at once', async () => {
   await simulate({ nodes: 3, network: { latencyMs: 2 } }, async (world) => {
     world.network.refusesLinks = true;

@@ -24,6 +24,7 @@ async function msFor(world: World, call: Promise<unknown>): Promise<number> {
   return world.now - startedAt;
 }
 
+// @shows joins-16
 test('a stop hands a large table over a slow link, and says why it takes long', () =>
   withMembers(
     2,

@@ -30,6 +30,7 @@ async function holderAndJoiners(world: World): Promise<[Network, ...Network[]]> 
   return [held, ...joiners];
 }
 
+// @shows joins-21
 test('neither a joiner nor the last holder is ready without the entries if that one leaves and joins again at once', async () => {
   for (const latencyMs of firstAndLast([1, 5, 20, 60])) {
     for (const nodes of [2, 3]) {
@@ -98,6 +99,7 @@ test('a holder that joins again has its entries, although the heir has crashed',
   });
 });
 
+// @shows joins-21
 test('a member that started alone and goes back to joining inherits the entries, however their holder goes', async () => {
   for (const ending of ['leave', 'leave and stop', 'stop']) {
     for (const isWriter of [true, false]) {

@@ -34,6 +34,7 @@ async function assertLaterWins(disturb: (world: World) => Promise<void>): Promis
   });
 }
 
+// @shows convergence-9
 test('the later write wins after many writes to other tables', async () => {
   await assertLaterWins(async (world) => {
     const { db } = world.node('n3');
@@ -119,6 +120,7 @@ async function warningsAfter(write: (flags: Table<string>) => void): Promise<War
   return value;
 }
 
+// @shows convergence-11
 test('a write from before the member met its cluster raises a warning if it replaces a value', async () => {
   const writes = [
     (flags: Table<string>) => flags.set('checkout', 'on'),

@@ -72,6 +72,7 @@ function joinLate(cluster: FakeCluster): FakeNode {
   return late;
 }
 
+// @shows saving-34
 slow(
   'one repair spreads to all members without further probes, and each gets the entry once',
   () => {
@@ -100,6 +101,7 @@ test('a member that returns during a repair is compared right after it', () => {
   assert.deepEqual(view(a), { k: 'x' });
 });
 
+// @shows saving-33
 slow('scattered overwrites cost few checksums and no stale versions, whichever side probes', () => {
   for (const isLaggingProber of [true, false]) {
     const { cluster, nodes, total, settle } = scene(2);
@@ -154,6 +156,7 @@ test('requests that are resent on a slow path get their entries once', () => {
   assert.deepEqual([total('fetched'), total('sent')], [1, 1]);
 });
 
+// @shows saving-28
 slow('a joiner opens one stream if the other members confirm its copy', async () => {
   const { cluster, nodes } = scene(12);
   for (const node of nodes) node.engine.writer.set(at(node.localName), encode('x'));
@@ -287,6 +290,7 @@ test('the checksum of empty tables takes one byte, and still reveals a differenc
   assert.deepEqual(view(a), { k: 'x' });
 });
 
+// @shows saving-33
 test('during writes, only the second differing checksum starts a comparison', () => {
   const { cluster, nodes, total, settle } = scene(2);
   const [a, b] = nodes;

@@ -114,6 +114,7 @@ slow('a member that keeps lacking entries has a growing lag and prevents converg
   assert.deepEqual([missingEntries, behindMs, events.length], [0, 0, 1]);
 });
 
+// @shows saving-33
 slow('writes in flight are not lag', () => {
   const cluster = new FakeCluster({ delayMs: 50 });
   const [a] = cluster.startOn('prod', ['a', 'b']) as [FakeNode];

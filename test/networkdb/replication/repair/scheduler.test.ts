@@ -139,6 +139,7 @@ slow('a missed delete is repaired even after its tombstone has left the checksum
   }
 });
 
+// @shows saving-33
 slow('entries that a member rejects are offered less and less often', () => {
   const { limits } = DEFAULT_TABLES_OPTIONS;
   const limited = new FakeCluster({
@@ -228,6 +229,7 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
   killAll(nodes);
 });
 
+// @shows saving-13
 test('fetched entries are not gossiped if all members compare', () => {
   const cluster = new FakeCluster(NO_LINKS);
   const [a, , c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
@@ -257,6 +259,7 @@ test('false checksums cost one comparison at a time and change no entry', () => 
   for (const node of nodes) assert.deepEqual(view(node), { k: 'x' });
 });
 
+// @shows saving-28
 slow('a joiner receives one copy of the tables, plus the ranges that the copy lacked', async () => {
   for (const hasUnspreadWrites of [false, true]) {
     const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: false } });

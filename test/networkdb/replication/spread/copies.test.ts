@@ -31,6 +31,7 @@ function makeSlow({ node }: Member, turnMs: number): void {
 }
 
 for (const count of [5, 20]) {
+  // @shows saving-20
   void (count > 5 ? slow : test)(
     `among ${count} members, a flush takes the place of a write's packets`,
     async () => {
@@ -60,6 +61,7 @@ slow(
   },
 );
 
+// @shows saving-20
 slow(
   'a writer that flushes a moment after each write soon sends no packets, until it stops flushing',
   async () => {
@@ -193,6 +195,7 @@ slow('under slight loss, only the flushed writes that are lost go in packets', a
   });
 });
 
+// @shows saving-21
 slow('a slow member gets no detours of the writes that are flushed', async () => {
   await withMembers(3, async (world, members) => {
     makeSlow(members[1], 400);
@@ -201,6 +204,7 @@ slow('a slow member gets no detours of the writes that are flushed', async () =>
   });
 });
 
+// @shows saving-21
 slow('slow members get neither repairs nor detours of what is queued for them', async () => {
   await withMembers(4, async (world, members) => {
     makeSlow(members[1], 350);
@@ -228,6 +232,7 @@ slow('a member that is behind fetches the rest soon after its writer has crashed
   });
 });
 
+// @shows saving-21
 slow(
   'a burst that blocks its writer goes once to each member, with latency and slight loss',
   async () => {

@@ -57,6 +57,7 @@ test('the ranges of the groups name each member once, whatever list a member has
   assert.deepEqual(served, belowOwnGroup);
 });
 
+// @shows saving-11
 slow('a write enters each other zone once by link, and only a few times by packets', () => {
   const { cluster, nodes, writer, write, lacking } = start();
   write('large');
@@ -75,6 +76,7 @@ slow('a write enters each other zone once by link, and only a few times by packe
   assert.ok(across <= 14, `${across} of ${counted(nodes, 'tables.sent.packets')}`);
 });
 
+// @shows convergence-3
 slow('another member serves a group when the one that was asked crashes or is cut off', () => {
   const { cluster, nodes, writer, head, write, lacking } = start();
   write('first');

@@ -19,6 +19,7 @@ slow('occasional small writes open no connection', async () => {
   });
 });
 
+// @shows saving-13
 slow(
   'at 100 writes a second from all members together, each receiver gets about one copy',
   async () => {
@@ -39,6 +40,7 @@ slow(
   },
 );
 
+// @shows convergence-16
 test('a small write to another table passes large values on a slow path', async () => {
   await withMembers(3, async (world, [a, b]) => {
     a.table.set('first', 'x'.repeat(2_000));
@@ -55,6 +57,7 @@ test('a small write to another table passes large values on a slow path', async 
   });
 });
 
+// @shows saving-17
 slow('a member that is behind gets only the newest write of a key', async () => {
   await withMembers(3, async (world, members) => {
     const [a, b] = members;
@@ -83,6 +86,7 @@ slow(
   },
 );
 
+// @shows convergence-4
 slow(
   'sustained writes and a burst arrive, and are confirmed, when no connection can be opened',
   async () => {
@@ -142,6 +146,7 @@ test('a flush does not bring back a gossiped write whose key was deleted long ag
   await withMembers(2, run, { tables: { reapPeriodMs: 500, reapEntryMs: 2_000 } });
 });
 
+// @shows saving-7
 slow(
   'in a small network an occasional write costs one packet per member, and fewer acknowledgements',
   async () => {
@@ -218,6 +223,7 @@ const LOADS: Readonly<Record<string, Load & { readonly firstMs: number }>> = {
   large: { count: 12, everyMs: 300, bytes: 5_000, firstMs: 1_500 },
 };
 
+// @shows convergence-3
 test('occasional, flushed, sustained and large writes get around a cut between two members', async () => {
   for (const [name, load] of Object.entries(LOADS)) {
     await withMembers(3, async (world, [a, b]) => {
@@ -243,6 +249,7 @@ async function blockPackets(world: World, [a, b]: [Member, Member, ...Member[]])
   }
 }
 
+// @shows convergence-4
 test('writes take links to and from a member whose packets are blocked', async () => {
   await withMembers(3, blockPackets);
 });

@@ -7,6 +7,7 @@ import { atMost, costOf } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
 import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
 
+// @shows saving-32
 slow('members with equal tables exchange neither entries nor comparisons', async () => {
   await withMembers(3, async (world, members) => {
     fill(members[0].table, 5);
@@ -21,6 +22,7 @@ slow('members with equal tables exchange neither entries nor comparisons', async
   });
 });
 
+// @shows saving-30
 slow('a large sync is compressed, and needs few connections', async () => {
   await withMembers(1, async (world, [a]) => {
     fill(a.table, 40, 'x'.repeat(100_000));
@@ -32,6 +34,7 @@ slow('a large sync is compressed, and needs few connections', async () => {
   });
 });
 
+// @shows saving-30
 test('a joiner gets entries in the order of their times, so its index only appends', async () => {
   await withMembers(1, async (world, [a]) => {
     for (let at = 0; at < 100; at += 1) a.table.set(`key-${(at * 37) % 100}`, 'x');
@@ -44,6 +47,7 @@ test('a joiner gets entries in the order of their times, so its index only appen
   });
 });
 
+// @shows saving-28
 slow('a joiner is sent lasting entries once, although any member may send them', async () => {
   await withMembers(4, async (world, members) => {
     fill(members[0].lasting, 100, 'x'.repeat(1_000));
@@ -58,6 +62,7 @@ slow('a joiner is sent lasting entries once, although any member may send them',
   });
 });
 
+// @shows saving-13
 slow('a joiner relays nothing of its first sync', async () => {
   await withMembers(2, async (world, [a]) => {
     fill(a.table, 20);

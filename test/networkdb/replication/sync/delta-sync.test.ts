@@ -37,6 +37,7 @@ function waitingOffer(value = 'x'): { node: ScriptedNode; ends: (string | undefi
   return { node, ends };
 }
 
+// @shows saving-29
 slow('a sync sends exactly the entries that its receiver lacks', () => {
   for (const seed of seedsUpTo(12)) {
     const random = new SeededRandom(seed);

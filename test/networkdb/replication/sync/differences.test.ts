@@ -99,6 +99,7 @@ slow('a start from a file brings the cluster the entries that only the file has'
   );
 });
 
+// @shows saving-29
 slow('after a partition, owners send only the entries that differ', async () => {
   await withMembers(
     4,
@@ -124,6 +125,7 @@ slow('after a partition, owners send only the entries that differ', async () => 
   );
 });
 
+// @shows joins-2
 test('a joiner of a large table gets a confirmed write that only one survivor has', async () => {
   for (const seed of seedsUpTo(6)) {
     await simulate({ seed, nodes: 4 }, async (world) => {

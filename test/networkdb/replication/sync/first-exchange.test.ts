@@ -110,6 +110,7 @@ slow('a failed full sync is retried with another member', async () => {
   }
 });
 
+// @shows joins-4
 test('a joiner receives every write of live members despite crashes and packet loss', async () => {
   for (const seed of seedsUpTo(8)) {
     const config = { tables: { bulkSyncTimeoutMs: 3_000 } };
@@ -359,6 +360,7 @@ test('a peer that joins the network right after its empty reply is asked again w
   killAll(cluster);
 });
 
+// @shows saving-31
 slow(
   'requests that arrive during an answer share the next one, because they may have missed its start',
   () => {
@@ -420,6 +422,7 @@ test('peers that appear while a lone node catches up are each asked once', () =>
   killAll(cluster);
 });
 
+// @shows saving-31
 slow('a lone node with many entries waits for the newcomer to request the sync', async () => {
   const count = 5_000;
   const cluster = new FakeCluster({ tables: OFF });
@@ -450,6 +453,7 @@ slow('a lone node with many entries waits for the newcomer to request the sync',
   killAll(cluster);
 });
 
+// @shows bounds-3
 test('large tables on either side are exchanged in slices', () => {
   const count = smallOr(5_000, 100_000);
   const cluster = new FakeCluster({ tables: OFF });

@@ -59,6 +59,7 @@ function stutter(node: SimNode): void {
 
 const stutters = slowAfterFirst();
 for (const sickCount of [1, 2]) {
+  // @shows sick-10
   stutters(`a joiner leaves sources that stutter for a faster one: ${sickCount} of 3`, async () => {
     await withTables(3, async (world, members) => {
       const tookMs = await timeJoin(

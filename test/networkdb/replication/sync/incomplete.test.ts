@@ -18,6 +18,7 @@ function readiness(db: NetworkDB): number {
   return status;
 }
 
+// @shows joins-3
 test('a join that no member answers warns, and the tables arrive later', async () => {
   await withMembers(2, async (world, [a, b]) => {
     a.lasting.set('checkout', 'off');

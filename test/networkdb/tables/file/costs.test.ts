@@ -23,6 +23,7 @@ class RecordingDisk extends MemoryFiles {
   }
 }
 
+// @shows saving-35
 test('changes reach the disk in few writes, without the entries that stay the same', async () => {
   await simulate({ seed: 1, nodes: 0 }, async (world) => {
     const files = new RecordingDisk();

@@ -118,6 +118,7 @@ slow(
   },
 );
 
+// @shows lifetimes-14
 test('a node that returns to a forgotten network gets its entries again, and deletes none', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const theirs = open(await (await world.spawn()).db.joinNetwork('n'));
@@ -207,6 +208,7 @@ test('a shared file loses a network that all replicas forget, in either order', 
     });
 });
 
+// @shows joins-19
 test('a crash soon after a forget brings back nothing, although a large file has not been rewritten', async () => {
   await withNode(async ({ world, disk, node, db, table }) => {
     for (let at = 0; at < 140; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));

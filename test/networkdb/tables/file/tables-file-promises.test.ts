@@ -188,6 +188,7 @@ test('a file whose lines end in a carriage return alone opens whole', async () =
   });
 });
 
+// @shows joins-14
 test('when leave() resolves, the file holds the last writes', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new Disk();

@@ -61,6 +61,7 @@ for (const end of ['close', 'crash'] as const) {
   });
 }
 
+// @shows lifetimes-12
 test('a start that fails leaves the file as it was, even in a store without locks', async () => {
   class Unlocked extends MemoryFiles {
     override store(clock: Clock): FileStore {
@@ -89,6 +90,7 @@ test('a start that fails leaves the file as it was, even in a store without lock
   }
 });
 
+// @shows joins-22
 test('close() resolves and warns if the file is in use, or the disk fails or throws', async () => {
   const faults: Record<string, FileStore['write']> = {
     ENOSPC: (_path, _text, done) => done(new TransportError('ERR_FILE', 'ENOSPC')),
@@ -253,6 +255,7 @@ test('a replica that shares a file stops without a warning while the others keep
   });
 });
 
+// @shows joins-17
 test('the last replica waits for the lock of one that has left, and saves its flushed writes', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = new SlowDisk(500);

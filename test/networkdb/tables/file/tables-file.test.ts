@@ -128,6 +128,7 @@ async function startAgain(
   return tables;
 }
 
+// @shows lifetimes-13
 test('the newest lasting entries survive a full cluster crash, in any restart order', async () => {
   for (const seed of seedsUpTo(8)) {
     await simulate({ seed, nodes: 3, config, checks: true }, async (world) => {
@@ -158,6 +159,7 @@ test('the newest lasting entries survive a full cluster crash, in any restart or
   }
 });
 
+// @shows deletes-5
 test('an old file cannot bring back an entry that a newer file has dropped', async () => {
   const kept = line('kept', '1', 6);
   const older = [line('old', 'x', 5), kept, line('after', '2', 45)];
@@ -203,6 +205,7 @@ slow('a clean close saves every entry, and a restart loads them without peers', 
   });
 });
 
+// @shows saving-35
 slow('the file grows with its contents, not with the number of changes', async () => {
   const files = new MemoryFiles();
   let written = 0;

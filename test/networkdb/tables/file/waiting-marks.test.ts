@@ -54,6 +54,7 @@ async function restartOn(world: World, text: string | null): Promise<string> {
   return outcome;
 }
 
+// @shows joins-8
 slow(
   'wherever a crash cuts the appends, the file is a copy only if it has every entry',
   async () => {
@@ -207,6 +208,7 @@ async function wholeFile(world: World): Promise<string> {
   return files.get(PATH) ?? '';
 }
 
+// @shows joins-10
 test('a file with a damaged line is no copy, also after it has been rewritten', async () => {
   await simulate({}, async (world) => {
     const files = new MemoryFiles();

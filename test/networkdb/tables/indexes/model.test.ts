@@ -172,6 +172,7 @@ class Play {
   }
 }
 
+// @shows reads-2
 test('an index agrees with a scan through partitions, expiry, failed owners and new joins', async () => {
   for (const seed of seedsUpTo(9)) {
     await simulate({ seed, nodes: 3 }, async (world) => {

@@ -25,6 +25,7 @@ async function untilSpared(world: World, network: Network): Promise<void> {
   assert.deepEqual((await network.flush()).missing, ['n3']);
 }
 
+// @shows flush-4
 test('a flush does not wait for a joiner, which has every flushed write when its join resolves', async () => {
   for (const seed of seedsUpTo(3)) {
     await simulate({ seed, nodes: 2, checks: true }, async (world) => {
@@ -68,6 +69,7 @@ slow('a joiner waits for a flushed write that a broken path has held up', async 
 
 const writerGoes = slowAfterFirst();
 for (const how of ['stops', 'crashes'] as const) {
+  // @shows flush-6
   writerGoes(
     `a joiner that stalls has what a writer flushed before it went: it ${how}`,
     async () => {
@@ -107,6 +109,7 @@ async function untilCopied(world: World) {
   return { joiner, joining, network: networks[0]!, warnings };
 }
 
+// @shows flush-6
 test('a joiner that loses all members after its copy warns that it may lack writes', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 40 } }, async (world) => {
     const [writer, holder] = world.nodes as [SimNode, SimNode];
@@ -209,6 +212,7 @@ slow('a joiner counts for a number of members only once it has the writes', asyn
   });
 });
 
+// @shows flush-5
 test('a joiner that freezes after announcing itself delays no flush, and still gets the writes', async () => {
   for (const isUdpBlocked of [false, true]) {
     await simulate({ nodes: 2, checks: true }, async (world) => {

@@ -5,6 +5,7 @@ import { atMost, costOf } from '../../../../support/costs.ts';
 import { slow } from '../../../../support/slow.ts';
 import { fill, memberOf, withMembers } from '../outboxes/members.ts';
 
+// @shows saving-12
 slow('a burst takes connections although one member has no link', async () => {
   await withMembers(4, async (world, [a, b, ...others]) => {
     world.cut(a.node, b.node, 'both', 'streams');
@@ -18,6 +19,7 @@ slow('a burst takes connections although one member has no link', async () => {
   });
 });
 
+// @shows saving-13
 slow('the many entries that a newcomer brings to each member are not gossiped on', async () => {
   await withMembers(3, async (world, members) => {
     const newcomer = await memberOf(await world.spawn({ join: false }));

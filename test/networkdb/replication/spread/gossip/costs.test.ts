@@ -16,6 +16,7 @@ async function write(world: World, { table }: Member, count: number, gapMs: numb
   }
 }
 
+// @shows saving-6
 slow('an idle member wakes for little but its probes', async () => {
   await withMembers(5, async (world) => {
     await world.sleep(10_000);
@@ -26,6 +27,7 @@ slow('an idle member wakes for little but its probes', async () => {
 });
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
+  // @shows saving-6
   slow(
     `on the ${wire} wire, a member that is alone sleeps until it has somebody to gossip to`,
     async () => {
@@ -46,6 +48,7 @@ for (const { gapMs, acks } of [
   { gapMs: 100, acks: 2 },
   { gapMs: 500, acks: 4 },
 ]) {
+  // @shows saving-8
   slow(
     `a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`,
     async () => {
@@ -64,6 +67,7 @@ for (const { gapMs, acks } of [
   );
 }
 
+// @shows saving-9
 slow('slight loss costs slightly more packets, and heavy loss delays few writes', async () => {
   const clean = await writeUnderLoss(5, 0, 100);
   for (const [lossRate, limit] of [
@@ -77,6 +81,7 @@ slow('slight loss costs slightly more packets, and heavy loss delays few writes'
   assert.ok(meanMs < 4 && p99Ms < 5, `mean ${meanMs} ms, 99 % within ${p99Ms} ms`);
 });
 
+// @shows saving-9
 slow('writes take detours at once for as long as a path is broken, and no longer', async () => {
   await withMembers(3, async (world, [a, b]) => {
     world.network.cut(a.node.host, b.node.host, 'both', 'packets');
@@ -114,6 +119,7 @@ slow(
   },
 );
 
+// @shows saving-9
 slow('one path that loses much gets detours, although the others lose nothing', async () => {
   await withMembers(8, async (world, [a, b]) => {
     world.network.setLink(a.node.host, b.node.host, { lossRate: 0.25 });
@@ -128,6 +134,7 @@ slow('one path that loses much gets detours, although the others lose nothing', 
   });
 });
 
+// @shows saving-12
 slow('sustained writes leave packets for links, which wake members less often', async () => {
   await withMembers(2, async (world, [a, b]) => {
     const cost = await costOf(world, () => write(world, a, 200, 2));
@@ -136,6 +143,7 @@ slow('sustained writes leave packets for links, which wake members less often', 
   });
 });
 
+// @shows saving-4
 slow('members that join in quick succession are announced together', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     // From ten members on, a joiner tells all of itself. One announcement at a time takes 184 packets here.
@@ -148,6 +156,7 @@ slow('members that join in quick succession are announced together', async () =>
   });
 });
 
+// @shows saving-14
 slow('large writes are not held back to be collected', async () => {
   await withMembers(3, async (world, [a, b]) => {
     a.table.set('first', 'x'.repeat(20_000));
@@ -160,6 +169,7 @@ slow('large writes are not held back to be collected', async () => {
   });
 });
 
+// @shows saving-6
 slow('an idle member does not measure its paths every minute', async () => {
   await withMembers(2, async (world) => {
     await world.sleep(10_000);
@@ -173,6 +183,7 @@ slow('an idle member does not measure its paths every minute', async () => {
   });
 });
 
+// @shows saving-11
 slow('among zones, a gossiped write crosses one slow path on its way to each member', async () => {
   await simulate({ seed: 1, nodes: 0 }, async (world) => {
     const zoneOf = (at: number): string => `z${at % 6}`;

@@ -35,6 +35,7 @@ const killAll = (nodes: readonly FakeNode[]): void => {
   for (const node of nodes) node.kill();
 };
 
+// @shows saving-10
 slow(
   'without loss each member sends a write to three peers, and only its owner retransmits',
   () => {
@@ -55,6 +56,7 @@ slow(
   },
 );
 
+// @shows saving-10
 slow(
   'an owner retransmits less in a stable gossip ring without loss, if all members compare tables',
   () => {
@@ -78,6 +80,7 @@ slow(
   },
 );
 
+// @shows saving-8
 test('the first write after a pause is sent within 1 ms, and the next ones are batched', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
@@ -91,6 +94,7 @@ test('the first write after a pause is sent within 1 ms, and the next ones are b
   killAll([a, b]);
 });
 
+// @shows convergence-2
 test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
   // Without links, so that packets alone must do it: in direct packets, and along the gossip ring.
   for (const [seed, names] of [NAMES, NAMES, MANY].entries()) {

@@ -30,6 +30,7 @@ function writeLarge(links: boolean): Readonly<Record<string, number>> {
   return a.engine.stats().counters;
 }
 
+// @shows convergence-14
 test('a value too large for a packet reaches every member over links', () => {
   assert.equal(writeLarge(true)['tables.sent.overLinks'], 5);
 });

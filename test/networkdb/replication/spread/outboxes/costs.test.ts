@@ -9,6 +9,7 @@ import { counted, fill, memberOf, withMembers } from './members.ts';
 
 const ON_LINKS = { tables: { route: 'links' } } as const;
 
+// @shows saving-14
 test('writes that follow each other closely wake a member together', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     const cost = await costOf(world, async () => {
@@ -34,6 +35,7 @@ test('the first write after a pause leaves at once on every link', async () => {
   await withMembers(3, run, ON_LINKS);
 });
 
+// @shows saving-24
 slow('a member answers a steady flow of writes about once a second', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     await a.network.flush();
@@ -48,6 +50,7 @@ slow('a member answers a steady flow of writes about once a second', async () =>
   await withMembers(2, run, ON_LINKS);
 });
 
+// @shows saving-14
 test('a burst of writes shares its headers on a link', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     const { streamBytes } = await costOf(world, () => {
@@ -59,6 +62,7 @@ test('a burst of writes shares its headers on a link', async () => {
   await withMembers(2, run, ON_LINKS);
 });
 
+// @shows saving-17
 test('a write on a link does not wait behind the large values of another table', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {
     world.network.setBandwidth(a.node.host, 1_000_000);
@@ -70,6 +74,7 @@ test('a write on a link does not wait behind the large values of another table',
   await withMembers(2, run, ON_LINKS);
 });
 
+// @shows saving-18
 test('a delete does not carry the long value that it removes', async () => {
   await withMembers(2, async (world, [a, b]) => {
     a.table.set('key', 'x'.repeat(50_000));
@@ -86,6 +91,7 @@ for (const { what, isEqual, limitBytes } of [
   { what: 'one checksum if the tables are equal', isEqual: true, limitBytes: 2_000 },
   { what: 'keys but no values if other entries differ', isEqual: false, limitBytes: 30_000 },
 ]) {
+  // @shows saving-19
   test(`a flush for a member that fetched the writes costs ${what}`, async () => {
     await withMembers(1, async (world, [a]) => {
       fill(a.table, 200, 'x'.repeat(1_000));
