@@ -150,7 +150,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
     const after = { ...before, fromA: 'x', fromB: 'x' };
     assert.deepEqual([view(a), view(b)], [after, after]);
     assert.deepEqual(events.stateSum(), b.engine.events.stateSum());
-    assert.deepEqual(state.attachments.participants('prod'), ['a', 'b', 'liar']);
+    assert.deepEqual(state.attachments.holders('prod'), ['a', 'b', 'liar']);
     assert.ok(state.tableClock.time < 10_000, 'a lie has moved the clock');
   });
 }

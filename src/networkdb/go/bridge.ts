@@ -55,8 +55,8 @@ export class GoBridge {
     this.#lateJoiners.noteLargeWrite();
   }
 
-  participantAdded(network: string, peer: string): void {
-    this.#lateJoiners.participantAdded(network, peer);
+  holderAdded(network: string, peer: string): void {
+    this.#lateJoiners.holderAdded(network, peer);
   }
 
   /**

@@ -36,7 +36,7 @@ export function resolveCollision(
 ): void {
   const { localName, random } = state;
   const isOtherGo = (name: string): boolean => name !== localName && isGo(state, name);
-  if (!state.attachments.participants(address.keyspace).some(isOtherGo)) return;
+  if (!state.attachments.members(address.keyspace).some(isOtherGo)) return;
   const isOneOwner = winner.owner === loser.owner;
   const isForeignWinner = winner.owner !== localName && isGo(state, winner.owner);
   const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];

@@ -76,7 +76,7 @@ export class GoPeers {
     const { attachments, counters } = this.#state;
     for (const [peer, networks] of this.#share(returned)) {
       if (takesAttachments(this.#state, peer)) continue; // Only older Go versions drop state.
-      const known = new Set(networks.flatMap((network) => attachments.participants(network)));
+      const known = new Set(networks.flatMap((network) => attachments.members(network)));
       known.delete(peer);
       const owners = [...known].filter((name) => returned.has(peer) || returned.has(name));
       if (owners.length === 0) continue;
@@ -102,7 +102,7 @@ export class GoPeers {
     const { attachments, localName } = this.#state;
     const share = new Map<string, string[]>();
     for (const network of attachments.joinedNetworks()) {
-      const members = attachments.participants(network);
+      const members = attachments.members(network);
       const goNodes = members.filter((name) => name !== localName && isGo(this.#state, name));
       if (goNodes.length === 0) continue;
       const goNames = new Set(goNodes);

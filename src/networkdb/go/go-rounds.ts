@@ -2,7 +2,7 @@ import type { Timer } from '../../runtime/index.ts';
 import { randomFraction, sample, shuffle } from '../../runtime/index.ts';
 import type { Uses } from '../replica/context.ts';
 import { isCurrent } from '../replica/peers/kinds.ts';
-import { othersOn, sharedNetworks } from '../replica/peers/sharing.ts';
+import { otherMembers, sharedNetworks } from '../replica/peers/sharing.ts';
 import { GoPeers } from './go-peers.ts';
 import type { Syncs } from './ports.ts';
 
@@ -78,7 +78,7 @@ export class GoRounds {
     for (const network of due) {
       due.delete(network);
       // A peer that we are answering is already syncing with us.
-      const others = othersOn(state, network).filter((name) => !bulkSync.isAnswering(name));
+      const others = otherMembers(state, network).filter((name) => !bulkSync.isAnswering(name));
       const peers = sample(state.random, others, 2).filter((name) => !isCurrent(state, name));
       if (peers.length === 0 || state.attachments.joined(network) === undefined) continue;
       return this.#syncWithOne(peers, (synced, peer) => {

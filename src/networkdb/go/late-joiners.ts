@@ -41,7 +41,7 @@ export class LateJoiners {
     this.#lastWriteAt = this.#state.clock.now();
   }
 
-  participantAdded(network: string, peer: string): void {
+  holderAdded(network: string, peer: string): void {
     const { clock, life, limits, localName, options } = this.#state;
     if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === localName) return;
     const id = tupleKey(network, peer);
@@ -66,7 +66,7 @@ export class LateJoiners {
     for (const [id, { network, peer, isDue }] of this.#joiners) {
       if (!isDue || this.#pushes === MAX_PUSHES) return;
       this.#joiners.delete(id);
-      if (![localName, peer].every((name) => attachments.isParticipant(network, name))) continue;
+      if (![localName, peer].every((name) => attachments.isMember(network, name))) continue;
       this.#pushes += 1;
       this.#bulkSync.tell({ peer, networks: [network], owners: [localName] }, () => {
         this.#pushes -= 1;

@@ -37,7 +37,7 @@ export function endsRequest(
   request: { readonly networks: readonly string[]; readonly time: number },
 ): boolean {
   const isOmitted = (name: string): boolean =>
-    !networks.includes(name) && attachments.isParticipant(name, node);
+    !networks.includes(name) && attachments.isMember(name, node);
   return time > request.time && ownOnly !== true && !request.networks.some(isOmitted);
 }
 

@@ -171,7 +171,7 @@ export class CatchUps {
     const isSending = (member: string): boolean => this.#ports.hasProgressed(member, since);
     absence.deadline?.cancel();
     absence.deadline = life.after(STEP_MS, () => {
-      const isStalled = !attachments.participants(network).some(isSending);
+      const isStalled = !attachments.members(network).some(isSending);
       this.#limit(network, absence, leftMs - STEP_MS, isStalled ? stalledMs + STEP_MS : 0);
     });
   }

@@ -97,7 +97,7 @@ export class Evictions {
 
   #isSpreading({ keyspace, time, expiresAt, isDeleted }: Parameters<IsNeeded>[0]): boolean {
     const { attachments, clock, countdown, options } = this.#state;
-    if (isDeleted === false || attachments.participantCount(networkOf(keyspace)) < 2) return false;
+    if (isDeleted === false || attachments.holderCount(networkOf(keyspace)) < 2) return false;
     // In a lasting table, the Lamport time of a tombstone is the date of the delete, which gives its age. In other
     // tables, the age is how much of the tombstone's retention time has passed.
     const ageMs = isLasting(keyspace)

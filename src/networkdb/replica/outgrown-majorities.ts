@@ -61,9 +61,7 @@ export class OutgrownMajorities {
         this.#networks.delete(network);
         continue;
       }
-      const ready = attachments
-        .participants(network)
-        .filter((it) => attachments.isReady(network, it));
+      const ready = attachments.members(network).filter((it) => attachments.isReady(network, it));
       usage.readySince = new Map(ready.map((name) => [name, usage.readySince.get(name) ?? now]));
       usage.isChecked = true;
       const settled = [...usage.readySince.values()].filter((since) => now - since >= SETTLED_MS);

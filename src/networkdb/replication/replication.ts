@@ -142,7 +142,7 @@ export abstract class Replication {
 
   protected abstract conflicted(conflict: WriteConflict): void;
 
-  protected participantAdded(network: string, node: string): void {
+  protected holderAdded(network: string, node: string): void {
     for (const part of [
       this.quorumSize,
       this.router,
@@ -150,6 +150,6 @@ export abstract class Replication {
       this.joinBarrier,
       this.rounds,
     ])
-      part.participantAdded(network, node);
+      part.holderAdded(network, node);
   }
 }

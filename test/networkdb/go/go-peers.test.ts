@@ -156,7 +156,7 @@ test('only one sync per Go node runs at a time', () => {
   const goPeers = new GoPeers(
     {
       localName: 'a',
-      attachments: { joinedNetworks: () => ['prod'], participants: () => ['a', 'g1', 'g2'] },
+      attachments: { joinedNetworks: () => ['prod'], members: () => ['a', 'g1', 'g2'] },
       nodes: { get: (name: string) => ({ features: name.startsWith('g') ? null : 0 }) },
     } as unknown as TableContext,
     {

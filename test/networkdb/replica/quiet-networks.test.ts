@@ -17,8 +17,8 @@ slow('idle members look at none of their networks for two minutes', async (t) =>
     const visits = {
       checksums: t.mock.method(EntryStore.prototype, 'checksumOf'),
       counts: t.mock.method(EntryStore.prototype, 'visibleCount'),
-      members: t.mock.method(Attachments.prototype, 'participants'),
-      attachments: t.mock.method(Attachments.prototype, 'joined'),
+      members: t.mock.method(Attachments.prototype, 'holders'),
+      attachments: t.mock.method(Attachments.prototype, 'held'),
       lists: t.mock.method(Attachments.prototype, 'ownList'),
     };
     await world.sleep(120_000);

@@ -70,7 +70,7 @@ export class Balancer {
       attachments.requireJoined(lanes.calls.network);
       const member = first ?? pool.next(asked, listed) ?? skipped.shift();
       if (member === undefined) throw refusal ?? noServerError(lanes.calls.name, lanes.label);
-      if (!attachments.isParticipant(lanes.calls.network, member)) continue;
+      if (!attachments.isMember(lanes.calls.network, member)) continue;
       asked.add(member);
       const ended = pool.asked(member);
       const leftMs = Math.max(0, deadline - clock.now());

@@ -75,7 +75,7 @@ export class ServerPool {
   }
 
   get #members(): readonly string[] {
-    return this.#state.attachments.participants(this.lane.network);
+    return this.#state.attachments.members(this.lane.network);
   }
 
   /**
@@ -208,8 +208,7 @@ export class ServerPool {
 
   #forgetDeparted(): void {
     for (const name of this.#breakers.keys())
-      if (!this.#state.attachments.isParticipant(this.lane.network, name))
-        this.#breakers.delete(name);
+      if (!this.#state.attachments.isMember(this.lane.network, name)) this.#breakers.delete(name);
   }
 
   #refusalOf(member: string): Refusal | undefined {

@@ -67,11 +67,11 @@ export class Holdings {
    */
   stored(network: string): void {
     const { attachments, clock, localName, nodes, random } = this.#state;
-    const own = attachments.joined(network);
+    const own = attachments.held(network);
     if (own === undefined || own.holdsLasting === true) return;
     own.holdsLasting = true;
     this.#held.add(network);
-    if (!this.#announce(own) || attachments.participantCount(network) > 1) return;
+    if (!this.#announce(own) || attachments.holderCount(network) > 1) return;
     const others = nodes
       .names('active')
       .filter((name) => name !== localName && isCurrent(this.#state, name));
@@ -90,12 +90,11 @@ export class Holdings {
    */
   awaitsWitness(network: string, onHeard: () => void): boolean {
     const { attachments, clock, joinPackets, membership } = this.#state;
-    const own = attachments.joined(network);
+    const own = attachments.held(network);
     const news = own && this.#news.get(own);
     if (own === undefined || news === undefined) return false;
     if (news.isAwaited) return true;
-    if (attachments.participantCount(network) > 1 || clock.now() - news.at >= SPREAD_MS)
-      return false;
+    if (attachments.holderCount(network) > 1 || clock.now() - news.at >= SPREAD_MS) return false;
     news.isAwaited = true;
     for (const witness of news.witnesses)
       joinPackets.roundTrip(
@@ -109,10 +108,10 @@ export class Holdings {
   /** Call periodically, so that a table that is often empty for a moment causes few announcements. */
   review(): void {
     const { attachments, replica } = this.#state;
-    const networks = this.#file === replica.file ? this.#held : attachments.joinedNetworks();
+    const networks = this.#file === replica.file ? this.#held : attachments.heldNetworks();
     this.#file = replica.file;
     for (const network of networks) {
-      const own = attachments.joined(network);
+      const own = attachments.held(network);
       if (own?.holdsLasting !== true) this.#held.delete(network);
       if (own === undefined) continue;
       const isEmptied =
@@ -127,7 +126,7 @@ export class Holdings {
   /** @returns false if this node must not speak for the attachment */
   #announce(own: OwnAttachment): boolean {
     const { attachments, life, membership, networkClock } = this.#state;
-    if (attachments.joined(own.network) !== own || life.hasLeft || isNameHeld(membership))
+    if (attachments.held(own.network) !== own || life.hasLeft || isNameHeld(membership))
       return false;
     attachments.stampOwn(own, networkClock.increment());
     this.#gossip.announceNetwork('join', own.network, own.time);

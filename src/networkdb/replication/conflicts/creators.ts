@@ -78,7 +78,7 @@ export class Creators {
       return;
     const loser = { owner: this.#state.localName, time: Number(event.value) };
     // A write of this join is in the store, where the winner meets it.
-    if (loser.time > (this.#state.attachments.joined(networkOf(keyspace))?.endedUpTo ?? Infinity))
+    if (loser.time > (this.#state.attachments.held(networkOf(keyspace))?.endedUpTo ?? Infinity))
       return;
     this.#conflicts.note(event, { owner, time }, loser);
   }

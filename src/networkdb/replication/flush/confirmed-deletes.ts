@@ -4,7 +4,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { NodeRecord } from '../../replica/peers/nodes.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
-import { othersOn } from '../../replica/peers/sharing.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 
@@ -93,7 +93,7 @@ export class ConfirmedDeletes {
     });
   }
 
-  participantAdded(network: string, member: string): void {
+  holderAdded(network: string, member: string): void {
     const ledger = this.#ledgers.get(network);
     if (ledger === undefined) return;
     const { attachments } = this.#state;
@@ -108,7 +108,7 @@ export class ConfirmedDeletes {
 
   #askDue(network: string, ledger: Ledger): void {
     const { attachments, life, localName, tableClock } = this.#state;
-    if (life.hasLeft || attachments.joined(network)?.isSynced !== true) return;
+    if (life.hasLeft || attachments.held(network)?.isSynced !== true) return;
     // Ask only ready members. A joiner would get a second copy of what it is fetching.
     const members = inTurn(localName, this.#readyOn(network)).filter(this.#asker.canAsk);
     const halfway = (ledger.evicted + tableClock.time) / 2;
@@ -126,7 +126,7 @@ export class ConfirmedDeletes {
   }
 
   #readyOn(network: string): string[] {
-    return othersOn(this.#state, network).filter((it) =>
+    return otherHolders(this.#state, network).filter((it) =>
       this.#state.attachments.isReady(network, it),
     );
   }

@@ -52,7 +52,7 @@ export class MemberEpochs {
    * Begins a new epoch. The attachment alone would not show that one is needed: a member that had failed keeps its
    * attachment, although it may return as a new process without the tables.
    */
-  participantAdded(network: string, member: string): void {
+  holderAdded(network: string, member: string): void {
     const attachment = this.#state.attachments.peer(member, network);
     if (attachment !== undefined) this.#epochs.delete(attachment);
   }

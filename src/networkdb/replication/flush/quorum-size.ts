@@ -83,17 +83,17 @@ export class QuorumSize {
     }));
   }
 
-  /** Call this while the failed member still is a participant of its networks. */
+  /** Call this while the failed member is still listed on its networks. */
   memberFailed(name: string): void {
     const { attachments, clock, options } = this.#state;
     const endsAt = clock.now() + options.reapEntryMs;
     for (const network of attachments.networksOf(name)) {
-      if (!attachments.isParticipant(network, name)) continue;
+      if (!attachments.isMember(network, name)) continue;
       this.#current(network)?.failures.set(name, { endsAt, replacedAt: null });
     }
   }
 
-  participantAdded(network: string, name: string): void {
+  holderAdded(network: string, name: string): void {
     const changes = this.#current(network);
     if (changes === undefined || changes.failures.delete(name) || changes.leaves.delete(name))
       return;
@@ -114,7 +114,7 @@ export class QuorumSize {
   }
 
   /** Call this when a live member has left the network or the cluster. */
-  participantLeft(network: string, member: string): void {
+  memberLeft(network: string, member: string): void {
     const changes = this.#current(network);
     if (changes === undefined) return;
     const now = this.#state.clock.now();
@@ -138,7 +138,7 @@ export class QuorumSize {
   fullSize(network: string): number {
     const changes = this.#current(network);
     const open = changes === undefined ? 0 : this.#open(changes).length;
-    return this.#state.attachments.participantCount(network) + open;
+    return this.#state.attachments.memberCount(network) + open;
   }
 
   /**
@@ -147,7 +147,7 @@ export class QuorumSize {
    */
   sizeToReport(network: string): number {
     const size = this.fullSize(network);
-    return size > this.#state.attachments.participantCount(network) ? size : 0;
+    return size > this.#state.attachments.memberCount(network) ? size : 0;
   }
 
   /**
@@ -162,7 +162,7 @@ export class QuorumSize {
   count(network: string): MajorityCount {
     const changes = this.#current(network);
     const open = changes === undefined ? [] : this.#open(changes);
-    const present = this.#state.attachments.participantCount(network);
+    const present = this.#state.attachments.memberCount(network);
     return {
       size: present + open.length,
       blockers: open.length >= present ? open : [],

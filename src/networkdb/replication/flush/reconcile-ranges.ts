@@ -108,7 +108,7 @@ export function* checkRanges(
   for (const { name, ranges } of decodeComparison(body).keyspaces) {
     for (const { range, within } of boundsOf(ranges)) {
       if (range.kind !== 'checksum') continue;
-      const group = attachments.joined(networkOf(name)) && store.findGroup(name, range.owner);
+      const group = attachments.held(networkOf(name)) && store.findGroup(name, range.owner);
       if (group === undefined || !hasChecksum(range, group.entries.fullChecksum(within)))
         differing.push(position);
       position += 1;

@@ -3,7 +3,7 @@ import type { Waiter } from '../../../runtime/index.ts';
 import { TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
-import { othersOn } from '../../replica/peers/sharing.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
 import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
 import type { Router } from '../spread/router.ts';
@@ -35,13 +35,13 @@ const WIDEN_MS = 250;
 /** The networks on which this node has lasting entries or tombstones. */
 export function lastingNetworks({ attachments, store }: Context): readonly string[] {
   return attachments
-    .joinedNetworks()
+    .heldNetworks()
     .filter((network) => store.sizeOf(lastingKeyspaces(network)) > 0);
 }
 
 /** Whether any other member is still fetching the tables of a network. A hand-over to such a member may take long. */
 export function hasJoiner(state: Context, network: string): boolean {
-  return othersOn(state, network).some((name) => !state.attachments.isReady(network, name));
+  return otherHolders(state, network).some((name) => !state.attachments.isReady(network, name));
 }
 
 /**
@@ -61,7 +61,7 @@ export async function handOver(
   const [network, startedAt] = [transfer.network, clock.now()];
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const candidates = (): string[] => {
-    const staying = othersOn(state, network).filter(
+    const staying = otherHolders(state, network).filter(
       (name) => confirmations.canConfirm(name) && confirmation.outcomes.get(name) !== 'leaving',
     );
     return inTurn(localName, staying);

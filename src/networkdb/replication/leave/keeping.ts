@@ -50,7 +50,7 @@ export function bystandersOf(
     attachments.networksOf(member).some((it) => attachments.own(it) !== undefined);
   const bystanders = nodes
     .names('active')
-    .filter((it) => isCurrent(state, it) && !attachments.isParticipant(network, it))
+    .filter((it) => isCurrent(state, it) && !attachments.isMember(network, it))
     .filter(isRelated);
   // A draining member is probably about to stop.
   const rank = (member: string): number => Number(isDraining(state, member));
@@ -110,7 +110,7 @@ export class Keeping extends Departure {
     if (this.#awaitsRest()) return 'unknown';
     const outbox = this.router.outboxes.of(network, member);
     const copy = new FinalCopy(state, network);
-    const isMember = state.attachments.isParticipant(network, member);
+    const isMember = state.attachments.isMember(network, member);
     if (!isMember) this.#stop?.asked.add(member);
     const reply = await (isMember ? copy.handTo(outbox, goesOn) : copy.deposit(outbox, goesOn));
     if (reply !== 'holds') return reply;

@@ -1,7 +1,7 @@
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
-import { othersOn } from '../../replica/peers/sharing.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
 import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
 import type { Outbox } from '../spread/outboxes/outbox.ts';
 import type { Router } from '../spread/router.ts';
@@ -57,7 +57,7 @@ export class Transfer {
   stallsAt(): number {
     const { bulkSync, router, state } = this.#parts;
     const [network, since] = [this.network, this.#startedAt];
-    for (const member of othersOn(state, network))
+    for (const member of otherHolders(state, network))
       if (isCurrent(state, member)) this.#members.add(member);
     const [now, { isStreaming }] = [state.clock.now(), this];
     // A chunk shows its progress only when it has arrived.
@@ -85,7 +85,7 @@ export class Transfer {
   #chooseHeir(): void {
     const { router, state } = this.#parts;
     const { links } = router.outboxes;
-    const all = othersOn(state, this.network).map((it) => router.outboxes.of(this.network, it));
+    const all = otherHolders(state, this.network).map((it) => router.outboxes.of(this.network, it));
     const since = Math.max(this.#startedAt, state.clock.now() - stallTimeoutMs(state) / 2);
     const taking = all.filter((it) => !it.isLeaving && it.movedAt(this.#startedAt) > since);
     if (this.#heir === undefined || !taking.includes(this.#heir)) {

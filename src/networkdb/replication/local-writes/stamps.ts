@@ -75,7 +75,7 @@ export function blindnessOf(
   held: StoredEntry | undefined,
 ): WriteHistory {
   if (!isLasting(keyspace) || isExpiring(keyspace)) return NO_HISTORY;
-  if (attachments.joined(networkOf(keyspace))?.hasMetPeers !== false) return NO_HISTORY;
+  if (attachments.held(networkOf(keyspace))?.hasMetPeers !== false) return NO_HISTORY;
   // This node has seen no more of the cluster since its previous blind write to the key, so keep that write's
   // `seenBefore`.
   if (held?.owner === localName && held.history.seenBefore > 0) {

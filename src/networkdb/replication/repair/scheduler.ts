@@ -231,7 +231,7 @@ export class RepairScheduler {
     const hasReceivedChecksums = this.#hasMatched !== null;
     this.#hasMatched = null;
     if (hasReceivedChecksums || !this.#isIdle) return;
-    const [peer] = sample(state.random, comparingOn(state, state.attachments.joinedNetworks()), 1);
+    const [peer] = sample(state.random, comparingOn(state, state.attachments.heldNetworks()), 1);
     if (peer === undefined) return;
     this.client.route = 'stream';
     this.#begin(peer, 'thorough');

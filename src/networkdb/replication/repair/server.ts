@@ -121,7 +121,7 @@ export class ComparisonServer {
     // member whose flush needs this repair (`flush/evicted-deletes.ts`).
     const isServed = (network: string): boolean =>
       isShared(state, node, network) &&
-      (!isRepair || state.attachments.joined(network)?.hasFetched === true);
+      (!isRepair || state.attachments.held(network)?.hasFetched === true);
     const keyspaces = request.keyspaces.filter(({ name }) => isServed(networkOf(name)));
     if (keyspaces.length === 0) {
       // We compare none of these keyspaces with the sender. An empty answer would mean that the checksums
@@ -160,7 +160,7 @@ export class ComparisonServer {
     const { node, keyspaces } = request;
     const { attachments, versionVectors, store } = this.#state;
     const memories = keyspaces.flatMap(({ name: keyspace, ranges: [whole] }) => {
-      if (!isLasting(keyspace) || attachments.joined(networkOf(keyspace)) === undefined) return [];
+      if (!isLasting(keyspace) || attachments.held(networkOf(keyspace)) === undefined) return [];
       if (whole === undefined || !hasChecksum(whole, store.checksumOf(keyspace))) return [];
       return [{ keyspace, entries: 0, tables: versionVectors.list(keyspace) }];
     });

@@ -8,7 +8,7 @@ import { isValidName } from '../../store/names.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import type { ComparisonClient, Request } from '../compare/client.ts';
 import { summarizeKeyspace } from '../compare/ranges.ts';
-import { othersOn } from '../../replica/peers/sharing.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
 
 /*
  * Copies the peers' version vectors, so that they survive when processes are replaced. A vector lists the serial
@@ -141,13 +141,13 @@ export class VersionVectorExchange {
       else this.#wanted.delete(keyspace);
     });
     this.#requests.push(request);
-    const peers = othersOn(state, networkOf(keyspace)).filter((it) => isCurrent(state, it));
+    const peers = otherHolders(state, networkOf(keyspace)).filter((it) => isCurrent(state, it));
     for (const peer of sample(state.random, peers, PEERS_ASKED))
       request.askForVectors(peer, [summarizeKeyspace(state.store, keyspace)]);
   }
 
   #isJoined(keyspace: Keyspace): boolean {
-    return isLasting(keyspace) && this.#state.attachments.joined(networkOf(keyspace)) !== undefined;
+    return isLasting(keyspace) && this.#state.attachments.held(networkOf(keyspace)) !== undefined;
   }
 
   /** Adds a peer's version vectors to ours. @returns whether we learned new serial numbers, and all fit */

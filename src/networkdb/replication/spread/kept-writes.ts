@@ -69,7 +69,7 @@ export class KeptWrites {
     const { attachments, clock } = this.#state;
     this.#touches.release();
     const only =
-      members.length === 1 && attachments.participantCount(network) > 2 ? members[0] : undefined;
+      members.length === 1 && attachments.holderCount(network) > 2 ? members[0] : undefined;
     if (only !== undefined && this.#links.supports(only))
       return this.#fillGaps(network, [only], this.#numbers.kept(network));
     this.#predictor.flushed(network, clock.now());

@@ -25,7 +25,7 @@ export class LastAnswers {
   copiesFrom(peer: string, networks: readonly string[]): OwnAttachment[] {
     const { attachments } = this.#state;
     return networks
-      .flatMap((network) => attachments.joined(network) ?? [])
+      .flatMap((network) => attachments.held(network) ?? [])
       .filter(({ hasCopy, network }) => hasCopy !== true && attachments.isReady(network, peer));
   }
 

@@ -93,9 +93,9 @@ export class PresencePolls {
   #answer(network: string, asker: string, time: JoinNote['time']): void {
     const { attachments, localName: node } = this.#state;
     this.#onAsked(network);
-    const members = attachments.own(network)?.isLeaving ? attachments.participants(network) : [];
+    const members = attachments.own(network)?.isLeaving ? attachments.holders(network) : [];
     const holders = (
-      attachments.participantCount(network) > MAX_NAMED ? [] : [...attachments.peers()]
+      attachments.holderCount(network) > MAX_NAMED ? [] : [...attachments.peers()]
     ).filter((it) => attachments.peer(it, network)?.holdsLasting === true);
     const named = [...new Set([...members, ...holders])]
       .filter((it) => it !== asker)

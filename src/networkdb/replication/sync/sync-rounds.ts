@@ -6,7 +6,7 @@ import { isNameHeld } from '../../replica/peers/membership.ts';
 import { keyspacesOf } from '../../store/keyspaces.ts';
 import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
-import { othersOn, sharedNetworks } from '../../replica/peers/sharing.ts';
+import { otherHolders, sharedNetworks } from '../../replica/peers/sharing.ts';
 
 /*
  * Schedules bulk syncs:
@@ -85,7 +85,7 @@ export class SyncRounds {
     sources: readonly string[] = [],
   ): void {
     const { attachments } = this.#parts.state;
-    const own = attachments.joined(network);
+    const own = attachments.held(network);
     const finish = (reason: Error | null): void => {
       if (!this.#joins.delete(finish)) return;
       join.abandon();
@@ -96,7 +96,7 @@ export class SyncRounds {
       const { result } = join;
       const missed = this.#noteMissed(network, result.missed);
       // Report nothing if this node has left the network since the sync began, even if it has joined again.
-      if (attachments.joined(network) === own) this.onSynced(network, { ...result, missed });
+      if (attachments.held(network) === own) this.onSynced(network, { ...result, missed });
       finish(null);
     });
     this.#joins.add(finish);
@@ -111,9 +111,9 @@ export class SyncRounds {
   }
 
   /** Adds a new member to the network's running sync, or schedules a catch-up if it is our first peer. */
-  participantAdded(network: string, node: string): void {
+  holderAdded(network: string, node: string): void {
     const { state } = this.#parts;
-    const own = state.attachments.joined(network);
+    const own = state.attachments.held(network);
     if (own === undefined || node === state.localName) return;
     const running = this.#exchanges.get(network);
     if (running !== undefined) return running.add(node);
@@ -128,7 +128,7 @@ export class SyncRounds {
 
   /** Whether an initial or catch-up sync runs, or is due. */
   isSyncing(network: string): boolean {
-    const hasOthers = this.#parts.state.attachments.participantCount(network) > 1;
+    const hasOthers = this.#parts.state.attachments.holderCount(network) > 1;
     return this.#exchanges.has(network) || (hasOthers && this.#catchUps.has(network));
   }
 
@@ -141,14 +141,14 @@ export class SyncRounds {
    */
   #noteMissed(network: string, unreached: readonly string[]): readonly string[] {
     const { attachments, nodes, warn } = this.#parts.state;
-    const own = attachments.joined(network);
+    const own = attachments.held(network);
     // Ignore members that have left. Each has handed its entries over, or warned of their loss.
     const missed = unreached.filter(
-      (name) => nodes.isFailed(name) || attachments.isParticipant(network, name),
+      (name) => nodes.isFailed(name) || attachments.isHolder(network, name),
     );
     if (own === undefined || missed.length === 0) return [];
     if (!isNameHeld(this.#parts.state.membership)) warn.joinedWithoutTables(network, missed);
-    const hasOthers = attachments.participantCount(network) > 1;
+    const hasOthers = attachments.holderCount(network) > 1;
     if (hasOthers && !own.hasMetPeers) this.#catchUp(network, ASK_AGAIN_MS);
     return missed;
   }
@@ -160,10 +160,10 @@ export class SyncRounds {
     this.#catchUps.add(network);
     life.after(delayMs, () => {
       this.#catchUps.delete(network);
-      if (attachments.joined(network)?.hasMetPeers !== false) return this.onSynced(network, null);
+      if (attachments.held(network)?.hasMetPeers !== false) return this.onSynced(network, null);
       // Postpone our request while we are answering a member. A request carries our entries, so that member would get
       // them twice.
-      const isAnswering = othersOn(state, network).some((name) => bulkSync.isAnswering(name));
+      const isAnswering = otherHolders(state, network).some((name) => bulkSync.isAnswering(name));
       if ((isAnswering && store.sizeOf(keyspacesOf(network)) > 0) || this.#awaitsRequest(network))
         return this.#catchUp(network, CATCH_UP_HOLDING_MS);
       this.joinSync(network, () => undefined, 'catch-up');
@@ -177,8 +177,8 @@ export class SyncRounds {
    */
   #awaitsRequest(network: string): boolean {
     const { state } = this.#parts;
-    const [only, another] = othersOn(state, network);
-    const isReady = state.attachments.joined(network)?.readyAt !== null;
+    const [only, another] = otherHolders(state, network);
+    const isReady = state.attachments.held(network)?.readyAt !== null;
     return isReady && only !== undefined && another === undefined && this.willAsk(network, only);
   }
 

@@ -79,7 +79,7 @@ export class Sharing {
    * see to it that their own later changes are saved.
    */
   handedOver(): void {
-    this.#lastMembers = this.#networks().map((it) => this.#state.attachments.participants(it));
+    this.#lastMembers = this.#networks().map((it) => this.#state.attachments.holders(it));
   }
 
   /** Notes who has the lock. @param holder - null if the lock does not tell */
@@ -94,7 +94,7 @@ export class Sharing {
       this.#isHeldByLeaver = this.#isOrphaned || this.#hasLeft(holder);
       return;
     }
-    if (attachments.joinedNetworks().some((one) => attachments.isParticipant(one, holder)))
+    if (attachments.heldNetworks().some((one) => attachments.isHolder(one, holder)))
       this.#saver = holder;
     this.#isOrphaned = this.#isHeldByLeaver = false;
     this.#unservedSince = null;
@@ -114,7 +114,7 @@ export class Sharing {
   #networks(): string[] {
     const { attachments, store } = this.#state;
     const kept = attachments
-      .joinedNetworks()
+      .heldNetworks()
       .filter((one) => store.sizeOf(keyspacesFor(one, 'network')) > 0);
     return [...kept, ...this.#unsaved.keys()];
   }
@@ -124,7 +124,7 @@ export class Sharing {
     if (holder === localName) return false;
     return (
       this.#lastMembers?.every((members) => members.includes(holder)) ??
-      this.#networks().every((network) => attachments.isParticipant(network, holder))
+      this.#networks().every((network) => attachments.isHolder(network, holder))
     );
   }
 

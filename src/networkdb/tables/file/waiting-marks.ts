@@ -80,7 +80,7 @@ export class WaitingMarks {
    */
   read(network: string, isMarked: boolean, last: Map<string, boolean>): void {
     const { attachments, replica, store } = this.#state;
-    if (!last.has(network) && attachments.joined(network)?.hasCopy !== true) {
+    if (!last.has(network) && attachments.held(network)?.hasCopy !== true) {
       if (store.sizeOf(keyspacesFor(network, 'network')) === 0) replica.withoutCopy.add(network);
     }
     last.set(network, isMarked);

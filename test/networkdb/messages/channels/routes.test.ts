@@ -128,7 +128,7 @@ test('the limit of 1,024 counts the actual receivers', () => {
   const names = Array.from({ length: 1_026 }, (_, i) => `n${i}`);
   const routes = new Routes({
     localName: 'n0',
-    attachments: { participants: () => names },
+    attachments: { members: () => names },
     nodes: { get: () => ({ features: LOCAL_FEATURES }), inactive: () => [] },
   } as unknown as TableContext);
   const everyone = routes.everyone('n');

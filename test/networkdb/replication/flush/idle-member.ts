@@ -11,7 +11,7 @@ export class IdleMember {
   #port = 0;
 
   constructor() {
-    this.engine.state.replica.onParticipant = null;
+    this.engine.state.replica.onHolder = null;
     this.join('prod');
   }
 

@@ -9,13 +9,13 @@ function memberWith(...peers: string[]) {
   const member = new IdleMember();
   const { state, quorumSize } = member.engine;
   for (const name of peers) member.add(name);
-  state.replica.onParticipant = (network, name) => quorumSize.participantAdded(network, name);
+  state.replica.onHolder = (network, name) => quorumSize.holderAdded(network, name);
   const fail = (name: string): void => {
     quorumSize.memberFailed(name);
     member.remove(name, 'fail');
   };
   const failedCount = (network = 'prod'): number =>
-    quorumSize.fullSize(network) - state.attachments.participantCount(network);
+    quorumSize.fullSize(network) - state.attachments.memberCount(network);
   return { member, state, quorumSize, fail, failedCount };
 }
 
@@ -42,7 +42,7 @@ test('failures count only if they happened since this node last joined the netwo
   const { member, fail, failedCount } = memberWith('a');
   member.add('a', { network: 'other' });
   fail('a');
-  member.engine.state.replica.onParticipant = null;
+  member.engine.state.replica.onHolder = null;
   member.join('other');
   assert.deepEqual([failedCount('prod'), failedCount('other')], [1, 0]);
   member.leave('prod');

@@ -55,8 +55,7 @@ export class ScriptedJoins extends IdleMember {
       },
     };
     this.joinBarrier = new FlusherSide(state, links as never, confirmations as never);
-    state.replica.onParticipant = (network, name) =>
-      this.joinBarrier.participantAdded(network, name);
+    state.replica.onHolder = (network, name) => this.joinBarrier.holderAdded(network, name);
   }
 
   /** The notes that were sent since the last call. */

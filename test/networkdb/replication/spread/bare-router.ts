@@ -49,7 +49,7 @@ export class BareRouter extends BareNode {
     const syncs = { tell: ({ peer }: { peer: string }) => void this.told.push(peer) };
     this.router = new Router(state, this.links.asLinks, new GoBridge(state, syncs as never));
     this.writer = new Writer(state, this.router);
-    state.replica.onParticipant = (...added) => this.router.participantAdded(...added);
+    state.replica.onHolder = (...added) => this.router.holderAdded(...added);
     this.router.start();
     this.add(peers);
   }

@@ -107,7 +107,7 @@ test("a member's request replaces this node's own sync only if there is no third
   for (const members of [['a'], ['a', 'b']]) {
     const node = nodeWith(members);
     node.state.attachments.requireJoined('prod').hasMetPeers = false;
-    node.rounds.participantAdded('prod', 'a');
+    node.rounds.holderAdded('prod', 'a');
     ask(node, 'a');
     assert.equal(
       node.syncs(100).some(({ isRequest }) => isRequest),

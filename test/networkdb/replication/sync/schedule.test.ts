@@ -23,7 +23,7 @@ function meetFirstPeers(node: ScriptedNode, members: readonly string[]): unknown
   node.rounds.onSynced = (_, result) => void results.push(result);
   node.state.attachments.requireJoined('prod').hasMetPeers = false;
   node.add(members, GO);
-  for (const name of members) node.rounds.participantAdded('prod', name);
+  for (const name of members) node.rounds.holderAdded('prod', name);
   return results;
 }
 
@@ -34,8 +34,8 @@ test('a node that joined alone syncs once with its first peers, and not with lat
   const requests = node.syncs(50);
   for (const request of requests) node.answerSync(request);
   node.add(['c']);
-  node.rounds.participantAdded('prod', 'c');
-  node.rounds.participantAdded('a network of others', 'c');
+  node.rounds.holderAdded('prod', 'c');
+  node.rounds.holderAdded('a network of others', 'c');
   assert.deepEqual([requests.length, results.length, node.rounds.isSyncing('prod')], [2, 1, false]);
 });
 

@@ -18,9 +18,9 @@ function replica(): { sharing: Sharing; members: Set<string>; clock: { ms: numbe
         known.has(name) ? { state: members.has(name) ? 'active' : 'left' } : undefined,
     },
     attachments: {
-      joinedNetworks: () => ['n'],
-      participants: () => [...members],
-      isParticipant: (_: string, name: string) => members.has(name),
+      heldNetworks: () => ['n'],
+      holders: () => [...members],
+      isHolder: (_: string, name: string) => members.has(name),
       peer: () => undefined,
     },
   };

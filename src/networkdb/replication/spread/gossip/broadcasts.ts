@@ -226,12 +226,12 @@ export class Broadcasts {
    */
   #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;
-    const { allCurrent, grewAt, participants } = this.ring;
+    const { allCurrent, grewAt, holders } = this.ring;
     const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
     const stableSince = list === 'own' ? Math.max(grewAt, this.#lossSeenAt) : grewAt;
     return allCurrent && clock.now() - stableSince >= STABLE_AFTER_MS
       ? Math.ceil(STABLE_SHARE * Math.max(minSends, options.retransmitMult))
-      : Math.max(minSends, retransmitLimit(options.retransmitMult, participants.length));
+      : Math.max(minSends, retransmitLimit(options.retransmitMult, holders.length));
   }
 
   #packetBudget(sentUntil?: number): Required<TakeBudget> {
