@@ -56,6 +56,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'services whose servers `callAny()` remembers': [
     ['networkdb/messages/services/call-any', 'beyond 4,096 services'],
   ],
+  // Every call gets its reply.
+  'replies queued for one caller and service': [
+    ['networkdb/messages/services/back-pressure', 'no faster than their replies leave'],
+  ],
   // The next request has all its fields.
   'tracing headers of a request or message': [
     ['networkdb/tracing/events', 'headers beyond 10 KiB'],
@@ -66,6 +70,10 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   ],
   // Once names have ended, the next service gets one.
   'names in one metric': [['tools/diagnostics/operation-metrics', 'metrics name 100 services']],
+  // The next call gets its reply.
+  'requests and replies queued on all links': [
+    ['networkdb/messages/services/back-pressure', 'beyond 512 MiB a reply is dropped'],
+  ],
   // The dropped lane carries the next item.
   'queued on one link': [[LINKS, 'above 64 MiB the largest lane is dropped']],
   // The next item reopens the connection.

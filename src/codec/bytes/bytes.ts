@@ -115,6 +115,7 @@ interface ByteText {
   hexSlice(this: Uint8Array): string;
   latin1Slice(this: Uint8Array, start: number, end: number): string;
   latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
+  utf8Write(this: Uint8Array, text: string, at: number, length: number): number;
 }
 
 export const byteText = Buffer.prototype as unknown as ByteText;

@@ -1,4 +1,5 @@
 import { ByteWriter } from './byte-writer.ts';
+import { byteText } from './bytes.ts';
 
 /*
  * A slab allocator for small messages and values. Allocating a small array costs several times more
@@ -24,7 +25,7 @@ export function slabText(text: string): Uint8Array {
   const maxBytes = 3 * text.length;
   if (maxBytes > MAX_TEXT_BYTES) return encoder.encode(text);
   messages.reserve(maxBytes);
-  messages.at += encoder.encodeInto(text, messages.bytes.subarray(messages.at)).written;
+  messages.at += byteText.utf8Write.call(messages.bytes, text, messages.at, maxBytes);
   return messages.finish();
 }
 

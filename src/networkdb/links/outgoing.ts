@@ -186,9 +186,15 @@ export class Outgoing {
     });
   }
 
-  /** Drops the unsent items of the lane that takes the most memory. @returns that lane */
-  shed(): Lane {
-    const lane = [...this.lanes.values()].reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
+  /**
+   * If some lanes together cost more than `maxBytes`, drops the unsent items of the largest of them.
+   *
+   * @returns that lane
+   */
+  shed(isPicked: LaneFilter, maxBytes: number): Lane | null {
+    const lanes = [...this.lanes.values()].filter(isPicked);
+    if (lanes.reduce((sum, { costBytes }) => sum + costBytes, 0) <= maxBytes) return null;
+    const lane = lanes.reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
     this.#dropQueue(lane);
     this.refreshLanes();
     return lane;

@@ -1,6 +1,7 @@
 import { fitText, NO_BYTES } from '../../../codec/index.ts';
 import type { ErrorDetails } from '../../../runtime/index.ts';
 import { closedError, StateError, utf8 } from '../../../runtime/index.ts';
+import { MAX_CALL_BYTES } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { CallOutcome } from '../../replica/operations.ts';
 import { interruptionOf } from '../../replica/operations.ts';
@@ -21,10 +22,13 @@ export interface CallTarget {
   readonly label: string;
 }
 
+const QUEUES_FULL = `the limit of ${MAX_CALL_BYTES / 2 ** 20} MiB for requests and replies that wait to be sent is reached`;
+
 const REFUSALS = {
   unknown: 'it is not a peer in the network',
   unsupported: 'its release has no services',
   unreachable: 'the request could not be sent',
+  full: QUEUES_FULL,
   unserved: 'it does not serve that, or is leaving',
   busy: 'it runs too many calls',
   unreadable: 'it could not read the request',
@@ -55,6 +59,11 @@ export function noServerError(service: string, label: string): StateError {
 export function lostError(to: CallTarget): StateError {
   const text = `lost contact with ${to.member} during a call of ${to.label}`;
   return new StateError('ERR_CALL_LOST', text, fieldsOf(to, true));
+}
+
+/** Creates the error that a caller gets in place of a reply for which there is no room. */
+export function droppedReplyError(): StateError {
+  return new StateError('ERR_STREAM_LIMIT', `its reply was dropped, because ${QUEUES_FULL}`);
 }
 
 export function failedError(to: CallTarget, cause: Error): StateError {

@@ -9,6 +9,7 @@ import {
 import type { Uses } from '../../replica/context.ts';
 import type { GateFor, LaneHandler, QueuedItem } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import { MAX_CALL_BYTES } from '../../links/links.ts';
 import { RequestScheduler } from './request-scheduler.ts';
 import { Balancer } from './balancer.ts';
 import type { CallPort } from './callers.ts';
@@ -53,9 +54,13 @@ export class Services {
     this.#state = state;
     this.#links = links;
     this.#gateFor = gateFor;
-    const port: CallPort = { post: this.#post.bind(this), withdraw: links.withdraw.bind(links) };
+    const port: CallPort = {
+      post: this.#post.bind(this),
+      admits: this.#admits.bind(this),
+      withdraw: links.withdraw.bind(links),
+    };
     this.callers = new Callers(state, port);
-    this.servers = new Servers(state, port);
+    this.servers = new Servers(state, port, links);
     this.balancer = new Balancer(state, { links, callers: this.callers, servers: this.servers });
     this.#reconciliation = new CallReconciliation(state, this.#reconcile.bind(this));
     this.#scheduler = new RequestScheduler(state, (request) => this.servers.start(request));
@@ -98,6 +103,13 @@ export class Services {
     if (mustTell) this.#post(member, RECONCILIATION_LANE, callNotice('reconcile', 0));
     this.callers.reconcile(member);
     this.servers.reconcile(member, RECONCILIATION_LANE);
+  }
+
+  #admits(member: string, what: 'request' | 'reply', service: string): boolean {
+    if (this.#links.takesCalls(member)) return true;
+    this.#state.counters.add('services.dropped');
+    this.#state.warn.callDropped({ member, service, limitBytes: MAX_CALL_BYTES }, what);
+    return false;
   }
 
   #post(

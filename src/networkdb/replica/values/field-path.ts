@@ -12,7 +12,7 @@ export function fieldOfIssues(issues: unknown): string | undefined {
   const steps = Array.isArray(path)
     ? path.map((step: unknown) => (Object(step) as Loose)['key'] ?? step)
     : ajvPath(issue);
-  return joined(steps) ?? alternativesOf(issue).map(fieldOfIssues).find(Boolean);
+  return fieldOfPath(steps) ?? alternativesOf(issue).map(fieldOfIssues).find(Boolean);
 }
 
 /** The issues of each alternative of a union, as zod 4, zod 3 and Valibot list them. */
@@ -27,7 +27,7 @@ export function fieldOfError(error: unknown): string | undefined {
   try {
     const { issues, details, name, path } = Object(error) as Loose;
     const isYup = name === 'ValidationError' && typeof path === 'string';
-    return isYup ? joined(path.split(/[.[\]]/)) : fieldOfIssues(issues ?? details);
+    return isYup ? fieldOfPath(path.split(/[.[\]]/)) : fieldOfIssues(issues ?? details);
   } catch {
     return undefined;
   }
@@ -44,7 +44,8 @@ function ajvPath({ instancePath, dataPath, params }: Loose): unknown[] {
     .map((step) => step.replaceAll('~1', '/').replaceAll('~0', '~'));
 }
 
-function joined(steps: readonly unknown[]): string | undefined {
+/** Names a field by the keys that lead to it. Undefined for the value as a whole. */
+export function fieldOfPath(steps: readonly unknown[]): string | undefined {
   const named = steps.filter(
     (step) => typeof step === 'number' || (typeof step === 'string' && step !== ''),
   );

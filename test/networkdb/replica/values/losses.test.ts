@@ -1,0 +1,102 @@
+// The built-in codecs refuse a value that they would change beyond recognition.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+
+import type { GossipError } from '../../../../src/index.ts';
+import { json, utf8 } from '../../../../src/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+
+class Registry extends Map<string, number> {
+  readonly title = 'prices';
+}
+
+const LOST: readonly (readonly [string, unknown])[] = [
+  ['a Map', new Map([['tea', 3]])],
+  ['a Map', new Registry()],
+  ['a Map', runInNewContext('new Map()')],
+  ['a Set', new Set(['eve'])],
+  ['a typed array (Uint8Array)', new Uint8Array(2)],
+  ['a typed array (Float64Array)', new Float64Array(0)],
+  ['an ArrayBuffer', new ArrayBuffer(2)],
+  ['an Error', new Error('no stock')],
+  ['an Error', Object.assign(new RangeError('no stock'), { code: 'E_STOCK' })],
+  ['an Error', runInNewContext('new Error("no stock")')],
+  ['a RegExp', /^eve/],
+  ['NaN', NaN],
+  ['Infinity', Infinity],
+  ['-Infinity', -Infinity],
+  ['an invalid date', new Date('soon')],
+];
+
+test('json() refuses what JSON cannot hold, and names the field', () => {
+  class Order {
+    readonly items: unknown;
+    constructor(items: unknown) {
+      this.items = items;
+    }
+  }
+  for (const [what, value] of LOST) {
+    const refusal = (subject: string, field?: string) => (error: GossipError) => {
+      assert.deepEqual([error.code, error.fields['field']], ['ERR_TABLE_CODEC', field]);
+      return error.message.startsWith(`${subject} is ${what}, which JSON cannot hold: `);
+    };
+    assert.throws(() => json().encode(value), refusal('the value'));
+    const nested = { name: 'shop', order: new Order([1, { price: value }]) };
+    for (const codec of [json(), json((it) => it)])
+      assert.throws(
+        () => codec.encode(nested),
+        refusal('the field order.items.1.price', 'order.items.1.price'),
+      );
+  }
+});
+
+test('json() writes dates, instances, absent fields and toJSON() as JSON.stringify does', () => {
+  class Tags extends Set<string> {
+    toJSON(): string[] {
+      return [...this];
+    }
+  }
+  class Cart {
+    readonly #seen = new Set<string>();
+    readonly items = ['tea'];
+    get seen(): Set<string> {
+      return this.#seen;
+    }
+  }
+  const values = [
+    { at: new Date(0), url: new URL('https://shop.test/'), note: undefined, coupon: null },
+    { tags: new Tags(['a']), cart: new Cart(), bytes: Buffer.from('a') },
+    { limit: Infinity, toJSON: () => 'none' },
+    Object.assign(new Error('no stock'), { toJSON: () => ({ message: 'no stock' }) }),
+    Object.assign(Object.create(null) as object, { constructor: 1 }),
+    Object.create({ inherited: new Set() }) as object,
+    JSON.parse(`${'['.repeat(2_000)}${']'.repeat(2_000)}`) as unknown,
+    [-0, 'null {}', '\ud83d'],
+  ];
+  for (const value of values)
+    assert.equal(new TextDecoder().decode(json().encode(value)), JSON.stringify(value));
+});
+
+test('utf8() refuses a lone surrogate, and says where it is', () => {
+  const cut = 'ok 😀'.slice(0, 4);
+  assert.throws(() => utf8().encode(cut), { code: 'ERR_TABLE_CODEC', message: /at index 3,/ });
+  assert.equal(utf8().decode(utf8().encode('ok 😀')), 'ok 😀');
+});
+
+test('a write, a message, a request and a reply are all refused, and change nothing', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [one, other] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('shop')));
+    const value = { blocked: new Set(['eve']) };
+    const refusal = { code: 'ERR_TABLE_CODEC', message: /the field blocked is a Set/ };
+    const table = one!.table('settings', json());
+    table.set('users', 'none');
+    assert.throws(() => table.set('users', value), refusal);
+    assert.equal(table.get('users'), 'none');
+    await assert.rejects(async () => one!.channel('news', json()).publish(value), refusal);
+    other!.service('users', json()).serve(() => value);
+    const users = one!.service('users', json());
+    await assert.rejects(users.call('n2', value), refusal);
+    await assert.rejects(users.call('n2', null), { ...refusal, code: 'ERR_CALL_FAILED' });
+  });
+});
