@@ -1,5 +1,5 @@
 import { Keyv } from 'keyv';
-import type { KeyvStoreAdapter } from 'keyv';
+import type { KeyvStorageAdapter } from 'keyv';
 
 import type { Client } from './clients/client.ts';
 
@@ -66,7 +66,7 @@ export const WORKS = {
     const unused = { delete: () => false, clear: () => undefined, opts: {} };
     const adapter = 'delete' in store ? store : { ...store, ...unused };
     const cache = new Keyv<{ round: number; text: string }>({
-      store: adapter as KeyvStoreAdapter,
+      store: adapter as KeyvStorageAdapter,
       throwOnErrors: true,
     });
     const own = shareOf(keys, index);

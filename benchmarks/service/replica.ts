@@ -1,5 +1,3 @@
-import { once } from 'node:events';
-
 import { loadBackend } from './backends.ts';
 import type { Order, Setup, Told } from './messages.ts';
 import { block, loadSite } from './site.ts';
@@ -17,7 +15,7 @@ process.on('warning', ({ code, name, message }: NodeJS.ErrnoException) =>
   tell({ kind: 'warning', code: code ?? name, message }),
 );
 tell({ kind: 'done' });
-await once(process, 'message');
+await new Promise((resolve) => process.once('message', resolve));
 
 const backend = await connect();
 const web = serve === null ? null : backend.openWeb();
@@ -49,7 +47,7 @@ process.on('message', (order: Order) => {
 });
 tell({ kind: 'done' });
 
-await once(process, 'SIGTERM');
+await new Promise((resolve) => process.once('SIGTERM', resolve));
 await backend.stop(async () => endRequests?.());
 // Node emits a warning a tick after it was raised.
 setImmediate(() => process.exit());
