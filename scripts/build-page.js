@@ -1,24 +1,29 @@
 // Bundles the page's browser code and style sheet into a module of two strings, beside the
 // server's code. The package then reads no file at run time, and survives a user's own bundler.
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
-import { build } from 'esbuild';
+import { build } from 'tsdown';
 
-const source = join('src', 'tools', 'page', 'browser');
-const { outputFiles } = await build({
-  entryPoints: [join(source, 'main.tsx'), join(source, 'style.css')],
-  outdir: 'unused',
-  write: false,
-  bundle: true,
-  minify: true,
+const SOURCE = 'src/tools/page/browser';
+const TARGET = 'src/tools/page/bundle.js';
+const licence = readFileSync('node_modules/preact/LICENSE', 'utf8');
+const { bundles } = await build({
+  config: false,
+  entry: `${SOURCE}/main.tsx`,
+  tsconfig: `${SOURCE}/tsconfig.json`,
+  platform: 'browser',
   target: 'es2022',
+  deps: { onlyBundle: ['preact'] },
+  minify: true,
+  dts: false,
+  write: false,
+  clean: false,
+  report: false,
+  logLevel: 'warn',
 });
-const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
-const licence = readFileSync(join('node_modules', 'preact', 'LICENSE'), 'utf8');
-const script = `/*! This script contains Preact.\n\n${licence}*/\n${textOf('.js')}`;
+const script = `/*! This script contains Preact.\n\n${licence}*/\n${bundles[0].chunks[0].code}`;
+const style = readFileSync(`${SOURCE}/style.css`, 'utf8');
 
-writeFileSync(
-  join(source, '..', 'bundle.js'),
-  `export const SCRIPT = ${JSON.stringify(script)};\nexport const STYLE = ${JSON.stringify(textOf('.css'))};\n`,
-);
+const module = `export const SCRIPT = ${JSON.stringify(script)};\nexport const STYLE = ${JSON.stringify(style)};\n`;
+// Other programs may be importing the file.
+if (!existsSync(TARGET) || readFileSync(TARGET, 'utf8') !== module) writeFileSync(TARGET, module);

@@ -10,9 +10,7 @@ import { pathToFileURL } from 'node:url';
 
 import { Project } from './user-project.js';
 
-const CLIENTS = ['npm@10', 'npm@11', 'npm@12', 'pnpm@10', 'pnpm@12'];
-/** npm 12 does not run on Node 20. */
-const NODE = `node-linux-${process.arch}@24`;
+const CLIENTS = ['npm@11', 'npm@12', 'pnpm@10', 'pnpm@12'];
 const ALLOW_GIT = '--allow-git=root';
 /** What pnpm asks for when it refuses a build: a key of pnpm-workspace.yaml, and the indented line below it. */
 const PERMISSION = /^( *)((?:onlyBuiltDependencies|allowBuilds):)\n\1(.+)$/m;
@@ -48,12 +46,11 @@ function makeRepository() {
   const repository = new Project();
   for (const path of ['.gitignore', '.npmrc', 'scripts/prepare.js'])
     cpSync(path, join(repository.folder, path));
-  mkdirSync(join(repository.folder, 'compiler'));
-  repository.write('compiler/package.json', '{ "name": "compiler", "version": "1.0.0" }');
-  // The comment sign takes the compiler's flags.
-  const build = `rm -rf dist && cp -R '${resolve('dist')}' dist #`;
-  const scripts = { ...manifest.scripts, build, 'build:modules': build };
-  const devDependencies = { 'typescript-native': 'file:compiler' };
+  mkdirSync(join(repository.folder, 'bundler'));
+  repository.write('bundler/package.json', '{ "name": "bundler", "version": "1.0.0" }');
+  const build = `rm -rf dist && cp -R '${resolve('dist')}' dist`;
+  const scripts = { ...manifest.scripts, build };
+  const devDependencies = { tsdown: 'file:bundler' };
   repository.write('package.json', JSON.stringify({ ...manifest, scripts, devDependencies }));
   repository.run('npm', 'install', '--package-lock-only', '--ignore-scripts');
   repository.run('git', 'init');
@@ -64,7 +61,6 @@ function makeRepository() {
 }
 
 const repository = makeRepository();
-const node = installTool(NODE);
 
 /** Each way installs the package into a project, with a client's command for that. */
 const WAYS = {
@@ -99,7 +95,7 @@ const WAYS = {
 };
 
 for (const client of chosen.length > 0 ? chosen : CLIENTS) {
-  const tools = [installTool(client), node];
+  const tools = [installTool(client)];
   const add = client.startsWith('npm') ? ['npm', 'install'] : ['pnpm', 'add'];
   for (const [way, install] of Object.entries(WAYS)) {
     const project = new Project(...tools);

@@ -5,14 +5,12 @@
 import { execSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 
-const { npm_command: command, npm_lifecycle_event: hook, NETWORKDB_CI_BUILT } = process.env;
-// `npm ci --omit=dev` installs no compiler.
-const hasCompiler = existsSync('node_modules/typescript-native');
+const { npm_lifecycle_event: hook, NETWORKDB_CI_BUILT } = process.env;
+// `npm ci --omit=dev` installs no bundler.
+const hasBundler = existsSync('node_modules/tsdown');
 // .ci/run builds once, and several of its steps then read dist/ at the same time.
 const isBuilt = Boolean(NETWORKDB_CI_BUILT) && existsSync('dist');
 
-if ((hook === 'prepack' || hasCompiler) && !isBuilt) {
-  // Every `npm ci && npm test` waits for this, so it leaves out the type check and the bundling.
-  const script = command === 'ci' ? 'build:modules -- --noCheck' : 'build';
-  execSync(`npm run --silent ${script}`, { stdio: 'inherit' });
+if ((hook === 'prepack' || hasBundler) && !isBuilt) {
+  execSync('npm run --silent build', { stdio: 'inherit' });
 }

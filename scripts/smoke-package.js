@@ -8,29 +8,28 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { gzipSync } from 'node:zlib';
 
 import { Project } from './user-project.js';
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const { name, exports, version, peerDependenciesMeta, devDependencies } = manifest;
+const publicNames = JSON.parse(readFileSync('test/golden/public-names.json', 'utf8'));
 const subpaths = Object.keys(exports).filter((path) => !path.endsWith('.json'));
 /** Subpaths that need a peer dependency. */
 const guests = ['./socket.io', './nestjs', './graphql-subscriptions', './opentelemetry'];
 
 function checkLoading(project, paths) {
-  const report = `
-    if (Object.keys(loaded).length === 0) throw new Error('exports nothing');
-    console.log(Object.keys(loaded).length);`;
-  for (const specifier of paths.map((path) => path.replace('.', name))) {
-    const imported = project.runScript(
-      'load.mjs',
-      `const loaded = await import('${specifier}');${report}`,
-    );
-    const required = project.runScript(
-      'load.cjs',
-      `const loaded = require('${specifier}');${report}`,
-    );
-    console.log(`${specifier}: ${imported} names with import, ${required} with require()`);
+  const report = 'console.log(Object.keys(loaded).join());';
+  for (const path of paths) {
+    const specifier = path.replace('.', name);
+    const expected = publicNames[path].values.toSorted().join();
+    const loaders = { 'load.mjs': 'await import', 'load.cjs': 'require' };
+    for (const [file, load] of Object.entries(loaders)) {
+      const found = project.runScript(file, `const loaded = ${load}('${specifier}');${report}`);
+      assert.equal(found, expected, `${load}('${specifier}') must give the public names`);
+    }
+    console.log(`${specifier}: loads with import and with require()`);
   }
 }
 
@@ -65,6 +64,15 @@ function checkWeight(project) {
   assert.ok(bytes <= 4.4e6, 'the package must unpack to at most 4.4 MB');
 }
 
+/** Browsers download the agent's file as it is. */
+function checkAgent(project) {
+  const code = readFileSync(join(project.folder, 'node_modules', name, exports['./agent'].default));
+  assert.doesNotMatch(String(code), /\bimport\b|\bfrom"/, 'the agent must import nothing');
+  const bytes = gzipSync(code).length;
+  console.log(`the agent: ${bytes} bytes compressed`);
+  assert.ok(bytes < 3_000, 'the agent must stay under 3 KB compressed');
+}
+
 /** The compile cache affects a whole process, so only the command may turn it on. */
 function checkCompileCache(project) {
   const dist = join(project.folder, 'node_modules', name, 'dist');
@@ -86,6 +94,7 @@ function checkTarball(tarball) {
   checkCompileCache(fromTarball);
   checkStack(fromTarball);
   checkWeight(fromTarball);
+  checkAgent(fromTarball);
   const peers = Object.keys(peerDependenciesMeta).map((peer) => `${peer}@${devDependencies[peer]}`);
   fromTarball.run('npm', 'install', ...peers);
   checkLoading(fromTarball, guests);

@@ -22,9 +22,9 @@ function builds(command: string, hook: string, hasTools: boolean): string | null
   const folder = mkdtempSync(join(tmpdir(), 'prepare-'));
   try {
     cpSync('scripts/prepare.js', join(folder, 'scripts/prepare.js'));
-    const manifest = { type: 'module', scripts: { build: BUILD, 'build:modules': BUILD } };
+    const manifest = { type: 'module', scripts: { build: BUILD } };
     writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
-    if (hasTools) mkdirSync(join(folder, 'node_modules/typescript-native'), { recursive: true });
+    if (hasTools) mkdirSync(join(folder, 'node_modules/tsdown'), { recursive: true });
     const env = { ...process.env, npm_command: command, npm_lifecycle_event: hook };
     execFileSync(process.execPath, ['scripts/prepare.js'], { cwd: folder, env });
     const built = join(folder, 'built');
@@ -34,10 +34,10 @@ function builds(command: string, hook: string, hasTools: boolean): string | null
   }
 }
 
-slow('the package builds when it is packed or installed from git, and briefly after npm ci', () => {
+slow('the package builds when it is packed or installed from git, and after npm ci', () => {
   assert.equal(builds('install', 'postprepare', true), 'build');
   assert.equal(builds('pack', 'prepack', true), 'build');
-  assert.equal(builds('ci', 'postprepare', true), 'build:modules');
+  assert.equal(builds('ci', 'postprepare', true), 'build');
 });
 
 test('an install without development tools does not fail', () => {

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
-
-import { buildSync } from 'esbuild';
 
 import type { Agent, AgentOptions } from '../../../src/add-ons/agent/agent.ts';
 import { startAgent } from '../../../src/add-ons/agent/agent.ts';
 import type { AgentSocket } from '../../../src/add-ons/agent/ports.ts';
-import { slow } from '../../support/slow.ts';
 
 /*
  * The agent alone, with fake sockets and timers.
@@ -172,24 +168,6 @@ test('an expired token closes the agent, unless a function supplies a new one', 
     [...renewed.pending][0]!.run();
   }
   assert.equal(renewed.agent.status, 'connecting');
-});
-
-slow('the agent imports nothing, and is smaller than 3 KB minified and compressed', (t) => {
-  const { outputFiles, metafile } = buildSync({
-    entryPoints: ['src/add-ons/agent/index.ts'],
-    ...{
-      bundle: true,
-      minify: true,
-      format: 'esm',
-      platform: 'browser',
-      write: false,
-      metafile: true,
-    },
-  });
-  for (const path of Object.keys(metafile.inputs)) assert.match(path, /^src\/add-ons\/agent\//);
-  const sizeBytes = gzipSync(outputFiles[0]!.contents).length;
-  t.diagnostic(`${sizeBytes} bytes`);
-  assert.ok(sizeBytes < 3_000, `${sizeBytes} bytes`);
 });
 
 test('a listener that throws stops neither waiting requests nor the reconnect', async () => {

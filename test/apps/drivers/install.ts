@@ -1,7 +1,6 @@
-import { cpSync, readdirSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
+import { stripTypeScriptTypes } from 'node:module';
 import { basename, join, resolve } from 'node:path';
-
-import { buildSync } from 'esbuild';
 
 import { extractRelease, LAST_RELEASE, releaseFolder } from '../../../testkit/released.ts';
 import { App } from '../app.ts';
@@ -30,10 +29,7 @@ export function installReleased(app: App): string {
   cpSync(join(app.folder, 'dist'), folder, { recursive: true });
   cpSync(releaseFolder(LAST_RELEASE), join(folder, 'node_modules/networkdb'), { recursive: true });
   extractRelease(LAST_RELEASE, DRIVERS, folder);
-  const outdir = join(folder, 'examples');
-  const entryPoints = readdirSync(outdir, { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts'))
-    .map((path) => join(outdir, path));
-  buildSync({ entryPoints, outdir });
+  for (const path of globSync(join(folder, 'examples/**/*.ts')))
+    writeFileSync(path.replace(/ts$/, 'js'), stripTypeScriptTypes(readFileSync(path, 'utf8')));
   return folder;
 }

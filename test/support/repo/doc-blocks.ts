@@ -47,7 +47,7 @@ const SUBPATHS: Readonly<Record<string, string>> = {
 };
 
 /** What the blocks use of packages that this repository does not install. Their imports can then be shown. */
-const OTHER_PACKAGES = `
+export const OTHER_PACKAGES = `
   declare module 'pg' {
     interface Client { query(text: string): Promise<{ rows: unknown[] }>; release(): void }
     export class Pool {
