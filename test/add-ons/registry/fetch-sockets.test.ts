@@ -80,7 +80,7 @@ test("a redirect of an upload with redirect: 'error' is no failure of its instan
   await assert.rejects(Promise.resolve(outcome.take(NO_BODY)), /is a redirect/);
 });
 
-slow("an upload with redirect: 'error' is not held in memory", async () => {
+slow('a streamed upload is not held in memory', async () => {
   const held = (): number => {
     // Buffers are freed only by the second collection.
     collectGarbage();
@@ -95,7 +95,7 @@ slow("an upload with redirect: 'error' is not held in memory", async () => {
       response.setHeader('connection', 'close').end();
     });
   });
-  await tryOn(server, 'http', upload(64));
+  await tryOn(server, 'http', { ...upload(64), redirect: 'manual' });
   assert.ok(atEnd - before < 32 * MB, `${atEnd - before} bytes`);
 });
 
