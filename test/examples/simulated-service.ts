@@ -77,7 +77,10 @@ export class Replica {
         runtime.clock.schedule(ms, () => controller.abort(new DOMException('', 'TimeoutError')));
         return controller.signal;
       };
-      const listen = async (_: unknown, server: FakeServer): Promise<Listening> => ({
+      const listen = async (
+        _: unknown,
+        server: FakeServer,
+      ): Promise<Pick<Listening, 'close' | 'url'>> => ({
         url: this.url,
         close: async () => void server.close(),
       });

@@ -29,7 +29,7 @@ async function tell(report: Report): Promise<void> {
   await new Promise((resolve) => process.send?.(report, resolve));
 }
 
-async function start(): Promise<JoinedCluster> {
+async function start(): Promise<Pick<JoinedCluster, 'db' | 'network'>> {
   const quiet = (): void => undefined;
   // A busy machine causes other warnings.
   const warn = (_: unknown, warning: string): void => {
