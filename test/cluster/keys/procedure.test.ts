@@ -506,24 +506,20 @@ slow(
   },
 );
 
-slow(
-  'a mistaken configuration leaves the only copy of a key in the key file while the member is alone',
-  async () => {
-    const cluster = new MemberCluster();
-    const files = new MemoryFiles();
-    const texts: unknown[] = [];
-    for (const key of [OLD, NEW]) {
-      const node = await cluster.spawn({ encryption: { keys: [key], keyFile: PATH } }, { files });
-      cluster.runFor(5000);
-      assert.equal(primaryOf(node), keyFingerprint(key));
-      if (key === OLD) await cluster.settle(node.member.rotateKey({ revoke: true }));
-      await cluster.settle(node.member.close());
-      texts.push(files.get(PATH));
-    }
-    assert.equal(texts[1], texts[0]);
-    await cluster.close();
-  },
-);
+slow('a rotated key survives starts with mistaken keys, although the member is alone', async () => {
+  const cluster = new MemberCluster();
+  const files = new MemoryFiles();
+  const primaries: unknown[] = [];
+  for (const key of [OLD, NEW, new Uint8Array(32).fill(99), OLD]) {
+    const node = await cluster.spawn({ encryption: { keys: [key], keyFile: PATH } }, { files });
+    cluster.runFor(5000);
+    if (primaries.length === 0) await cluster.settle(node.member.rotateKey({ revoke: true }));
+    primaries.push(primaryOf(node));
+    await cluster.settle(node.member.close());
+  }
+  assert.deepEqual([primaries[1], primaries[3]], [keyFingerprint(NEW), primaries[0]]);
+  await cluster.close();
+});
 
 slow(
   'step 2 in a key file prevails over a rotation to another key that begins beside it',

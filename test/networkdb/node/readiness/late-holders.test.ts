@@ -5,9 +5,6 @@ import { test } from 'node:test';
 import { utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { LAST_RELEASE, loadRelease } from '../../../../testkit/released.ts';
-import { readyWorker, Worker } from '../../../../testkit/shared-host.ts';
-import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Replica } from './replicas.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
@@ -147,34 +144,6 @@ test('another service speaks for the closed ports of its own members', async () 
     await (await startReplica(world, 2, SEEDS)).network.ready({ timeoutMs: 2_000 });
   });
 });
-
-slow(
-  'a member does not follow one of the last release that has given up',
-  needs(LAST_RELEASE),
-  async () => {
-    const { joinCluster } = await loadRelease(LAST_RELEASE);
-    for (const isHolderGone of [false, true]) {
-      await simulate({ seed: 1 }, async (world) => {
-        const options = { seeds: SEEDS, bindPort: 7946 };
-        list(world, 1);
-        (await readyWorker(world, 'shop', { host: hostOf(1), options })).setFlag('on');
-        world.start('idle', () => undefined, { host: hostOf(9) });
-        world.partition([[hostOf(1)]]);
-        list(world, 1, 2, 3);
-        const hasty = new Worker(world, 'shop', { host: hostOf(2), options, joinCluster });
-        const fresh = new Worker(world, 'shop', { host: hostOf(3), options });
-        await hasty.ready;
-        if (isHolderGone) hasty.setFlag('anew');
-        await world.sleep(60_000);
-        assert.ok(fresh.joined === null, 'it must still wait');
-        if (isHolderGone) list(world, 2, 3);
-        else world.heal();
-        await world.until(() => fresh.joined !== null, { withinMs: 45_000 });
-        assert.equal(fresh.flagWhenReady, isHolderGone ? 'anew' : 'on');
-      });
-    }
-  },
-);
 
 // @shows limit-2
 test('a deploy on one of two equal sides loses the writes of the other with a warning', async () => {

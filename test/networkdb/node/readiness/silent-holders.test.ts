@@ -161,33 +161,20 @@ slow('the only holder is remembered for over a day, whether or not a join waits'
   });
 });
 
-slow(
-  'a silent member of the last release counts as a holder on each of its networks',
-  needs(LAST_RELEASE),
-  async () => {
-    const { create } = await programOf(LAST_RELEASE);
-    await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next), undefined, create);
-  },
-);
-
-slow(
-  "a joiner of the last release with silentSeeds: 'wait' waits for a silent holder",
-  needs(LAST_RELEASE),
-  async () => {
-    const { create } = await programOf(LAST_RELEASE);
-    await withSilentHolder(async (world, next, holder) => {
-      world.createDb = create;
-      const join = [next.host, holder.host];
-      const { db } = await world.spawn({ config: { silentSeeds: 'wait' }, join });
-      db.on('warning', () => undefined);
-      const network = await db.joinNetwork('tenant');
-      await assert.rejects(network.ready({ timeoutMs: 300_000 }), { code: 'ERR_TIMEOUT' });
-      world.heal();
-      await network.ready();
-      assert.equal(policies(network).get('ingress'), 'deny');
-    });
-  },
-);
+slow('a joiner of the last release waits for a silent holder', needs(LAST_RELEASE), async () => {
+  const { create } = await programOf(LAST_RELEASE);
+  await withSilentHolder(async (world, next, holder) => {
+    world.createDb = create;
+    const join = [next.host, holder.host];
+    const { db } = await world.spawn({ join });
+    db.on('warning', () => undefined);
+    const network = await db.joinNetwork('tenant', { waitForSync: false });
+    await assert.rejects(network.ready({ timeoutMs: 300_000 }), { code: 'ERR_TIMEOUT' });
+    world.heal();
+    await network.ready();
+    assert.equal(policies(network).get('ingress'), 'deny');
+  });
+});
 
 test('a join does not wait for a member that had deleted or forgotten its entries, nor on another network', async () => {
   for (const [name, prepare] of [

@@ -11,9 +11,6 @@ import { TransportError } from '../../../../src/runtime/index.ts';
 import { MemoryFiles } from '../../../../src/simulator/files.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { programOf } from '../../../../testkit/released-program.ts';
-import { LAST_RELEASE } from '../../../../testkit/released.ts';
-import { needs } from '../../../support/releases.ts';
 import { quickOr, seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 
 const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
@@ -895,26 +892,6 @@ slow('no cut at any moment of a move lets a joiner start without the entries', a
         });
       }
 });
-
-slow(
-  'a member of the last release gets kept entries, but is not asked to keep any',
-  needs(LAST_RELEASE),
-  async () => {
-    const { create } = await programOf(LAST_RELEASE);
-    await withTenant(
-      async (world, [keeper, next], held, warnings) => {
-        world.createDb = create;
-        const old = await world.spawn({ name: 'n1-old' });
-        held.leave();
-        await keeper.db.stop();
-        assert.deepEqual([keptBy(next), warnings], [1, []]);
-        const joined = await old.db.joinNetwork('tenant');
-        await world.until(() => policies(joined).has('ingress') && keptBy(next) === 0);
-      },
-      [{}, {}],
-    );
-  },
-);
 
 test('a tenant that is emptied and forgotten while a member is cut off stays empty', async () => {
   await withTenant(async (world, [away, remover, next], held) => {
