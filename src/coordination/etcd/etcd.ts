@@ -1,4 +1,4 @@
-import type { HeldTerm, LockRequest, LockWait, LockWarnings, Term } from '../leadership/index.ts';
+import type { HeldTerm, LockWait, LockWarnings, Term } from '../leadership/index.ts';
 import {
   checkDuration,
   checkName,
@@ -7,7 +7,6 @@ import {
   lockWarnings,
   MIN_TTL_MS,
   publicTerms,
-  runLocked,
   Tasks,
 } from '../leadership/index.ts';
 import type { Seeds } from '../../cluster/index.ts';
@@ -97,9 +96,8 @@ export interface CompactOptions extends EndOptions {
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
   readonly #agents: AgentRecords;
-  readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
-  readonly #lockQueue = new LockQueue(this.#tasks);
+  readonly #lockQueue: LockQueue;
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
   /** The node that joined with `seeds()`. Its signal aborts when it leaves or closes. */
@@ -110,7 +108,7 @@ export class Etcd implements AsyncDisposable {
   /** @internal */
   constructor(parts: SeedParts, warnings?: LockWarnings) {
     this.#parts = parts;
-    this.#warnings = warnings;
+    this.#lockQueue = new LockQueue(this.#tasks, parts.clock, warnings);
     this.#agents = new AgentRecords(parts);
   }
 
@@ -183,19 +181,12 @@ export class Etcd implements AsyncDisposable {
     work: (term: Term) => T | PromiseLike<T>,
     options: LockOptions = {},
   ): Promise<T> {
-    checkFields('withLock', options, ['as', 'ttlMs', 'signal', 'waitMs']);
-    // A script that only takes a lock has no node to be named after.
-    const isNameless = options.as === undefined && this.#node === null;
-    const named = isNameless ? { ...options, as: nodeHostname() } : options;
-    const campaign: LockRequest['campaign'] = (signal, onProblem, wait) =>
-      this.#lockQueue.inTurn(
-        name,
-        signal,
-        this.#lead(name, { ...named, signal }, onProblem, wait),
-        wait,
-      );
-    const [{ signal, waitMs }, { clock }] = [options, this.#parts];
-    return runLocked({ name, signal, waitMs, clock, campaign, warnings: this.#warnings }, work);
+    return this.#lockQueue.withLock(name, work, options, (signal, onProblem, wait) => {
+      // A script that only takes a lock has no node to be named after.
+      const isNameless = options.as === undefined && this.#node === null;
+      const named = isNameless ? { ...options, as: nodeHostname() } : options;
+      return this.#lead(name, { ...named, signal }, onProblem, wait);
+    });
   }
 
   /**

@@ -1,7 +1,7 @@
 import { isAborted } from '../leadership/index.ts';
 import type { JoinTarget, Seeds, Seeker } from '../../cluster/index.ts';
 import { parseJoinTarget, withOrigin } from '../../cluster/index.ts';
-import { formatAddress, randomFraction, sleep, utf8 } from '../../runtime/index.ts';
+import { formatAddress, messageOf, randomFraction, sleep, utf8 } from '../../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
@@ -50,7 +50,7 @@ export function registeredSeeds(parts: SeedParts, heartbeat: Required<HeartbeatO
 }
 
 function warn(node: Seeker, error: unknown): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   node.warn(`${text}; the cluster keeps running without etcd`, { error });
 }
 

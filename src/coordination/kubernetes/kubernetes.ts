@@ -1,4 +1,4 @@
-import type { HeldTerm, LockRequest, LockWait, LockWarnings, Term } from '../leadership/index.ts';
+import type { HeldTerm, LockWait, LockWarnings, Term } from '../leadership/index.ts';
 import {
   checkDuration,
   checkName,
@@ -8,7 +8,6 @@ import {
   lockWarnings,
   MIN_TTL_MS,
   publicTerms,
-  runLocked,
   Tasks,
 } from '../leadership/index.ts';
 import type { Logger, LooseOptions } from '../../runtime/index.ts';
@@ -85,9 +84,8 @@ export interface LockOptions extends LeadOptions {
 /** Elects leaders with the Leases of one namespace. Campaigns outlast an API server that is down. */
 export class Kubernetes implements AsyncDisposable {
   readonly #parts: CampaignParts;
-  readonly #warnings: LockWarnings | undefined;
   readonly #tasks = new Tasks();
-  readonly #lockQueue = new LockQueue(this.#tasks);
+  readonly #lockQueue: LockQueue;
   readonly #observers = new Map<string, Observer>();
   readonly #sightings: Sightings;
   /** The loops of `lead()` that have begun and not ended. */
@@ -96,7 +94,7 @@ export class Kubernetes implements AsyncDisposable {
   /** @internal */
   constructor(parts: CampaignParts, warnings?: LockWarnings) {
     this.#parts = parts;
-    this.#warnings = warnings;
+    this.#lockQueue = new LockQueue(this.#tasks, parts.clock, warnings);
     this.#sightings = new Sightings(parts.clock);
   }
 
@@ -127,16 +125,9 @@ export class Kubernetes implements AsyncDisposable {
     work: (term: Term) => T | PromiseLike<T>,
     options: LockOptions = {},
   ): Promise<T> {
-    checkFields('withLock', options, ['as', 'ttlMs', 'signal', 'waitMs']);
-    const campaign: LockRequest['campaign'] = (signal, onProblem, wait) =>
-      this.#lockQueue.inTurn(
-        name,
-        signal,
-        this.#lead(name, { ...options, signal }, onProblem, wait),
-        wait,
-      );
-    const [{ signal, waitMs }, { clock }] = [options, this.#parts];
-    return runLocked({ name, signal, waitMs, clock, campaign, warnings: this.#warnings }, work);
+    return this.#lockQueue.withLock(name, work, options, (signal, onProblem, wait) =>
+      this.#lead(name, { ...options, signal }, onProblem, wait),
+    );
   }
 
   /**

@@ -5,8 +5,8 @@
 export { checkDuration, checkName, DEFAULT_TTL_MS, MIN_TTL_MS } from './arguments.ts';
 export type { HeldTerm } from './held-term.ts';
 export { publicTerms, RecordLost } from './held-term.ts';
-export type { LockRequest, LockWarnings } from './lock.ts';
-export { lockWarnings, runLocked } from './lock.ts';
+export type { LockWarnings } from './lock.ts';
+export { lockWarnings } from './lock.ts';
 export { LockQueue } from './lock-queue.ts';
 export type { LockWait } from './lock-wait.ts';
 export { isAborted, Tasks } from './tasks.ts';

@@ -2,6 +2,7 @@ import type { Clock, Logger } from '../../runtime/index.ts';
 import {
   addAbortListener,
   checkWait,
+  messageOf,
   removeAbortListener,
   StateError,
 } from '../../runtime/index.ts';
@@ -46,7 +47,7 @@ export function lockWarnings(logger: Logger | null, print: (text: string) => voi
       // A logger already hears of every failure that is retried.
       if (logger !== null) return;
       const effect = isLimited ? 'cannot get' : 'waits for';
-      print(`${textOf(error)}; withLock() ${effect} ${name} until the store answers`);
+      print(`${messageOf(error)}; withLock() ${effect} ${name} until the store answers`);
     },
     nested(name) {
       const text = `withLock() was called for the lock ${name} inside that lock's own work. Locks are not reentrant, so the inner call cannot begin until that work has ended: call its function directly instead`;
@@ -55,7 +56,7 @@ export function lockWarnings(logger: Logger | null, print: (text: string) => voi
     },
     unconfirmed(name, error) {
       const text = 'withLock() could not check that nobody deleted the lock while the work ran';
-      if (logger === null) print(`${textOf(error)}; ${text}: ${name}`);
+      if (logger === null) print(`${messageOf(error)}; ${text}: ${name}`);
       else logger.warn({ lock: name, error }, text);
     },
   };
@@ -108,7 +109,7 @@ export async function runLocked<T>(
       const outcome = await runInTerm(term, working, (held) => runWork(name, () => work(held)));
       const loss = await lossOf(term, (error) => warnings?.unconfirmed(name, error));
       if (loss !== null) {
-        const text = `the lock ${name} was lost before the work ended: ${textOf(loss.reason)}`;
+        const text = `the lock ${name} was lost before the work ended: ${messageOf(loss.reason)}`;
         const cause = 'error' in outcome ? outcome.error : loss.reason;
         throw new StateError('ERR_LOCK_LOST', text, { name, cause });
       }
@@ -163,8 +164,4 @@ async function lossOf(
     onNoAnswer(error);
     return null;
   }
-}
-
-function textOf(reason: unknown): string {
-  return reason instanceof Error ? reason.message : String(reason);
 }

@@ -5,10 +5,10 @@
  * @param error - its chain of causes counts too
  */
 export function isOutage(error: unknown): boolean {
-  for (let depth = 0; depth < MAX_CAUSES && error instanceof Error; depth += 1) {
-    const code = 'code' in error ? error.code : undefined;
-    if (error.name === 'TimeoutError' || OUTAGE_CODES.has(code)) return true;
-    error = error.cause;
+  for (let depth = 0; depth < MAX_CAUSES; depth += 1) {
+    const { cause, code, name } = Object(error) as Partial<NodeJS.ErrnoException>;
+    if (name === 'TimeoutError' || OUTAGE_CODES.has(code)) return true;
+    error = cause;
   }
   return false;
 }

@@ -314,3 +314,18 @@ test('a short lease names a second more, because Go can count from a second too 
     assert.equal(election.lease?.spec['leaseDurationSeconds'], seconds);
   }
 });
+
+test('an API server whose every address refuses the connection is reported with those reasons', async (t) => {
+  const printed = t.mock.method(process, 'emitWarning', () => undefined);
+  const cause = new AggregateError([
+    new Error('refused at ::1'),
+    new Error('refused at 127.0.0.1'),
+  ]);
+  const api = reading(() => Promise.reject(new TypeError('fetch failed', { cause })));
+  {
+    await using store = kubernetes(api, { namespace: 'shop' });
+    store.leader('jobs');
+    await turn();
+  }
+  assert.match(String(printed.mock.calls[0]?.arguments[0]), /: refused at ::1; refused at 127/);
+});

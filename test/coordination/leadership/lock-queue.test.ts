@@ -3,11 +3,12 @@ import { Readable } from 'node:stream';
 
 import { LockQueue } from '../../../src/coordination/leadership/lock-queue.ts';
 import { Tasks } from '../../../src/coordination/leadership/tasks.ts';
+import { nodeClock } from '../../../src/runtime/node/index.ts';
 import { collectGarbage } from '../../support/garbage.ts';
 import { slow } from '../../support/slow.ts';
 
 slow('a store keeps nothing of a lock for which no call waits', async () => {
-  const queue = new LockQueue(new Tasks());
+  const queue = new LockQueue(new Tasks(), nodeClock());
   const { signal } = new AbortController();
   const lock = async (name: string): Promise<void> => {
     for await (const term of queue.inTurn(name, signal, Readable.from([1]))) assert.equal(term, 1);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 
 import { LockQueue, Tasks } from '../../../src/coordination/leadership/index.ts';
+import { nodeClock } from '../../../src/runtime/node/index.ts';
 
 test('closing a store aborts the calls that run, and it has forgotten those that ended', () => {
   const tasks = new Tasks();
@@ -15,7 +16,7 @@ test('closing a store aborts the calls that run, and it has forgotten those that
 
 /** Calls for one lock. Each campaign is recorded, and wins when the test says so. */
 function line() {
-  const queue = new LockQueue(new Tasks());
+  const queue = new LockQueue(new Tasks(), nodeClock());
   const campaigns = new Map<string, () => void>();
   const call = (who: string, { signal } = new AbortController()) => {
     async function* campaign(): AsyncGenerator<string> {

@@ -139,7 +139,7 @@ function connectionFailure(
   { message, cause, isPassing }: GrpcError,
 ): Pick<Failure, 'code' | 'text'> {
   const about = [cause, (cause as { cause?: unknown } | undefined)?.cause]
-    .map((error) => (error instanceof Error ? `${codeOf(error)} ${error.message}` : ''))
+    .map((error) => (Error.isError(error) ? `${codeOf(error)} ${error.message}` : ''))
     .join(' ');
   const [, problem] = TLS_PROBLEMS.find(([pattern]) => pattern.test(about)) ?? [];
   if (problem !== undefined) return { code: 'ERR_STORE_REFUSED', text: `${problem} (${message})` };

@@ -124,7 +124,7 @@ export class Answer {
     const { id = 0, rstCode } = this.#stream;
     const isRefused = rstCode === REFUSED_STREAM || id > lastStreamId;
     const lost = hasResponded ? 'the connection was lost' : 'it closed the connection at once';
-    const text = cause instanceof Error ? cause.message : lost;
+    const text = Error.isError(cause) ? cause.message : lost;
     return new GrpcError(text, {
       status: null,
       isSent: !isRefused,

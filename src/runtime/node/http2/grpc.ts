@@ -3,6 +3,7 @@ import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { connect } from 'node:http2';
 import { createSecureContext } from 'node:tls';
 
+import { messageOf } from '../../host/thrown.ts';
 import type { Peer } from './answer.ts';
 import { Answer, framed, GrpcError } from './answer.ts';
 import { realImmediate, realInterval, realTimeout } from '../timers.ts';
@@ -31,7 +32,7 @@ export function tlsProblem({ ca, cert, key }: TlsOptions): string | null {
     createSecureContext({ ca, cert, key });
     return null;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }
 
@@ -213,7 +214,7 @@ function connected(session: ClientHttp2Session, signal: AbortSignal): Promise<vo
       reject(signal.reason as Error);
     });
     const onClose = end(() => {
-      const text = cause instanceof Error ? cause.message : 'the connection was closed';
+      const text = cause === undefined ? 'the connection was closed' : messageOf(cause);
       reject(new GrpcError(text, { status: null, isSent: false, cause }));
     });
     session.once('connect', onConnect).once('close', onClose).once('error', onError);
