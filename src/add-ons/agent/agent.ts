@@ -27,7 +27,7 @@ export interface AgentOptions<State = unknown> {
    * @defaultValue the hosts in `gateways`
    */
   readonly allowedHosts?: readonly string[] | undefined;
-  /** The class from the `ws` package, for Node 20. */
+  /** A class to use in place of the global `WebSocket`, such as one that has TLS options or a proxy. */
   readonly WebSocket?: AgentSocketClass | undefined;
 }
 

@@ -18,7 +18,7 @@ export interface AgentSocket {
   close(code?: number): void;
 }
 
-/** The `WebSocket` class of a browser, Node 22 or the `ws` package. */
+/** The `WebSocket` class of a browser, Node or the `ws` package. */
 export type AgentSocketClass = new (url: string) => AgentSocket;
 
 /** The platform functions that an agent needs. */

@@ -1,9 +1,6 @@
-import zlib from 'node:zlib';
+import { crc32 as nativeCrc32 } from 'node:zlib';
 
 /* CRC-32 as in IEEE 802.3. */
-
-/** Node 21, 22.0 and 22.1 lack this function, so a named import would fail there. */
-const native = zlib.crc32 as typeof zlib.crc32 | undefined;
 
 /** Up to this length, a loop is faster than the call into Node. */
 const MAX_LOOP_BYTES = 64;
@@ -21,7 +18,7 @@ export function crc32(bytes: Uint8Array): number {
 
 /** CRC-32 of data that comes in pieces. @param before - the CRC of all earlier pieces */
 export function continueCrc32(before: number, bytes: Uint8Array): number {
-  if (bytes.length > MAX_LOOP_BYTES && native !== undefined) return native(bytes, before);
+  if (bytes.length > MAX_LOOP_BYTES) return nativeCrc32(bytes, before);
   let crc = ~before;
   for (let i = 0; i < bytes.length; i += 1) {
     crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[i] as number)) & 0xff] as number);

@@ -11,10 +11,7 @@ export interface Work {
   isRunning: boolean;
 }
 
-const state = sharedState('lock work 1', () => ({
-  scope: new CallScope<readonly Work[]>(),
-  running: 0,
-}));
+const scope = sharedState('lock work 2', () => new CallScope<readonly Work[]>());
 
 /** The work of a lock with this name from which the present call comes, also through other locks' work. */
 export function enclosingWork(name: string): Readonly<Work> | undefined {
@@ -24,16 +21,13 @@ export function enclosingWork(name: string): Readonly<Work> | undefined {
 /** Runs a lock's work, so that {@link enclosingWork} finds it. */
 export async function runWork<T>(name: string, run: () => T | PromiseLike<T>): Promise<T> {
   const work = { name, isRunning: true };
-  state.running += 1;
   try {
-    return await state.scope.run([...enclosing(), work], async () => run());
+    return await scope.run([...enclosing(), work], async () => run());
   } finally {
     work.isRunning = false;
-    state.running -= 1;
-    if (state.running === 0) state.scope.end();
   }
 }
 
 function enclosing(): readonly Work[] {
-  return state.scope.current?.filter(({ isRunning }) => isRunning) ?? [];
+  return scope.current?.filter(({ isRunning }) => isRunning) ?? [];
 }

@@ -92,9 +92,4 @@ export class CallScope<Value> {
   run<Result>(value: Value, callback: () => Result): Result {
     return this.#storage.run(value, callback);
   }
-
-  /** Before Node 24, a scope in use slows every promise of the process. */
-  end(): void {
-    this.#storage.disable();
-  }
 }

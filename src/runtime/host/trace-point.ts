@@ -5,8 +5,8 @@ import { isThenable } from './callbacks.ts';
 
 /*
  * A `TracingChannel` is five channels with agreed names. This file publishes on them itself, because a handler may or
- * may not return a promise, and `tracePromise()` cannot serve both. Node 20 turns a plain result into a promise, which
- * would delay the reply. Node 26 prints a warning for it, and publishes no `asyncEnd`.
+ * may not return a promise, and `tracePromise()` cannot serve both. For a plain result it prints a warning, and
+ * publishes no `asyncEnd`.
  */
 
 /** How a traced operation has ended. */

@@ -3,22 +3,17 @@ import module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Node has this function from 22.8 on. */
-interface CachingModule {
-  enableCompileCache?(folder: string): unknown;
-}
-
 /**
  * Lets Node keep the compiled code of the modules that load from now on, so that the next run starts sooner. It affects
  * the whole process, so only the command may call it. It does nothing where that is not possible, and never throws.
  */
-export function useCompileCache(node: CachingModule = module as CachingModule): void {
+export function useCompileCache(): void {
   // Bun and Deno have caches of their own, and Deno would ask the user for permissions.
-  if (!node.enableCompileCache || 'bun' in process.versions || 'deno' in process.versions) return;
+  if ('bun' in process.versions || 'deno' in process.versions) return;
   if (process.env['NODE_COMPILE_CACHE'] || process.env['NODE_DISABLE_COMPILE_CACHE']) return;
   try {
     const folder = privateFolder();
-    if (folder !== null) node.enableCompileCache(folder);
+    if (folder !== null) module.enableCompileCache(folder);
   } catch {
     // The file system may be read-only or full. The command then only starts more slowly.
   }

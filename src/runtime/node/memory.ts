@@ -19,7 +19,7 @@ export function nodeMemory(): Memory {
   };
 }
 
-/** Outside a container, Node reports 0, undefined or 2^64, depending on its version. */
+/** Outside a container, the constraint is 0 or 2^64. */
 function machineBytes(): number {
   const limits = [process.constrainedMemory(), totalmem()];
   return Math.min(...limits.filter((bytes) => bytes > 0));
@@ -37,7 +37,10 @@ function residentBytes(): number {
 /** V8's own figure includes up to 192 MiB for new objects, which lasting data cannot use. */
 function oldSpaceBytes(): number {
   const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  const valueOf = (flag: RegExp): string | undefined => [...flags.matchAll(flag)].at(-1)?.[1];
+  const percentage = valueOf(/--max[-_]old[-_]space[-_]size[-_]percentage[= ]+(\d*\.?\d+)/g);
+  if (percentage !== undefined) return Math.floor((machineBytes() * Number(percentage)) / 100);
+  const given = valueOf(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g);
   const ofWorker = isMainThread ? undefined : resourceLimits.maxOldGenerationSizeMb;
   return Number(given ?? ofWorker ?? Infinity) * 2 ** 20;
 }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
+import module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 
 import { useCompileCache } from '../../../src/runtime/node/index.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
@@ -27,10 +28,14 @@ function cachesWith(variables: NodeJS.ProcessEnv): string[] {
   };
   const before = { ...process.env };
   const folders: string[] = [];
+  const enabling = mock.method(module, 'enableCompileCache', (folder: string) =>
+    folders.push(folder),
+  );
   use(variables);
   try {
-    useCompileCache({ enableCompileCache: (folder) => folders.push(folder) });
+    useCompileCache();
   } finally {
+    enabling.mock.restore();
     use(before);
   }
   return folders;

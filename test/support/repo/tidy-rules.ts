@@ -219,7 +219,12 @@ const AMBIENT = new Set([
   'globalThis',
   'fetch',
 ]);
-const AMBIENT_MEMBERS = new Set(['Date.now', 'Math.random', 'crypto.getRandomValues']);
+const AMBIENT_MEMBERS = new Set([
+  'Date.now',
+  'Temporal.Now',
+  'Math.random',
+  'crypto.getRandomValues',
+]);
 /** The second creates the Buffers that socket.io users expect. */
 const BUFFER_FILES = [
   'src/codec/bytes/bytes.ts',

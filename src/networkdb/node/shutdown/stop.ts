@@ -57,7 +57,6 @@ export class Stop {
     );
     result.then(endWait, endWait);
     const failure = await this.ended;
-    this.#inside.end();
     await result;
     if (failure !== null) throw failure.error;
   }

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Server, Socket } from 'node:net';
+import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 /*
@@ -7,19 +7,23 @@ import type { Duplex } from 'node:stream';
  * functions let such a request be treated like any other. Its connection closes after the answer.
  */
 
-/** Earlier versions leave the body of an upgrade on the connection, unparsed. */
-const PARSES_BODIES = Number.parseInt(process.versions.node, 10) >= 26;
-
 /**
  * Creates a response, after which the connection closes.
  *
  * @returns null if the connection is still busy with an earlier request. It is closed then
  */
 export function responseToUpgrade(request: IncomingMessage, socket: Duplex): ServerResponse | null {
-  const response = claim(request, socket);
-  if (response === null) return null;
+  // The event `close` follows an error, and the response reports that.
+  socket.on('error', () => undefined);
+  const response = new (process.getBuiltinModule('node:http').ServerResponse)(request);
+  try {
+    response.assignSocket(request.socket);
+  } catch {
+    socket.destroy();
+    return null;
+  }
   response.shouldKeepAlive = false;
-  // In newer versions of Node, the stream of an upgrade with a body only wraps the request's socket.
+  // The stream of an upgrade with a body only wraps the request's socket.
   request.socket.on('drain', () => response.emit('drain'));
   // A server keeps a connection half open when its client leaves.
   const close = (): void => void socket.end(() => socket.destroy());
@@ -30,8 +34,8 @@ export function responseToUpgrade(request: IncomingMessage, socket: Duplex): Ser
 
 /** The server that has accepted a request, if it has listeners for ordinary requests. */
 export function serverOf(request: IncomingMessage): Server | null {
-  const { server } = request.socket as Socket & { server?: Server };
-  return server !== undefined && server.listenerCount('request') > 0 ? server : null;
+  const { server } = request.socket as { server?: Server | null };
+  return server && server.listenerCount('request') > 0 ? server : null;
 }
 
 /** Whether the head of an HTTP/1 request announces a body. */
@@ -41,8 +45,6 @@ export function hasBody({ headers }: IncomingMessage): boolean {
 
 /** Gives an upgrade to the listeners that would have got it if the server had none for `upgrade`. */
 export function emitAsRequest(server: Server, request: IncomingMessage, socket: Duplex): void {
-  const isParsed = PARSES_BODIES || !request.complete || request.readableLength > 0;
-  if (hasBody(request) && !isParsed) return parseAgain(server, request, socket);
   const response = responseToUpgrade(request, socket);
   if (response === null) return;
   if (request.httpVersion === '1.1' && /\b100-continue\b/i.test(request.headers.expect ?? '')) {
@@ -50,36 +52,4 @@ export function emitAsRequest(server: Server, request: IncomingMessage, socket: 
     response.writeContinue();
   }
   server.emit('request', request, response);
-}
-
-/**
- * Puts the head back without its offer, and gives the server the connection anew. The request says `Connection: close`,
- * because the application's listeners for connections would otherwise run again for each further offer.
- */
-function parseAgain(server: Server, request: IncomingMessage, socket: Duplex): void {
-  const probe = claim(request, socket);
-  if (probe === null) return;
-  probe.detachSocket(request.socket);
-  const { httpVersion, method, rawHeaders, url } = request;
-  let head = `${method} ${url} HTTP/${httpVersion}\r\nConnection: close\r\n`;
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at] as string;
-    if (name.toLowerCase() !== 'upgrade') head += `${name}: ${rawHeaders[at + 1]}\r\n`;
-  }
-  socket.unshift(`${head}\r\n`, 'latin1');
-  server.emit('encrypted' in socket ? 'secureConnection' : 'connection', socket);
-}
-
-/** Gives the connection to a new response, or closes it if an earlier response still has it. */
-function claim(request: IncomingMessage, socket: Duplex): ServerResponse | null {
-  // The event `close` follows an error, and the response reports that.
-  socket.on('error', () => undefined);
-  const response = new (process.getBuiltinModule('node:http').ServerResponse)(request);
-  try {
-    response.assignSocket(request.socket);
-    return response;
-  } catch {
-    socket.destroy();
-    return null;
-  }
 }

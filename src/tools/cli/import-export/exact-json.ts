@@ -1,6 +1,6 @@
 /*
  * Reads JSON that people have typed. `JSON.parse()` does not suffice: it rounds large numbers, reorders fields whose
- * names are numbers, drops a duplicate key without a word, and on Node 20 names no line.
+ * names are numbers, drops a duplicate key without a word, and quotes text that may be secret in its errors.
  *
  * Values stay text, in a compact form: no blanks, numbers as they were typed, fields in their order, and strings as
  * `JSON.stringify()` writes them. Two values that differ only in layout or escapes have the same compact form.
