@@ -19,9 +19,12 @@ export class Shop extends DbCluster {
   }
 
   /** Starts a member, which joins through all others that still run. */
-  async add(options: NetworkDBOptions = {}): Promise<ClusterNode> {
-    const seeds = this.dbs.filter((node) => !this.#killed.has(node)).map(({ host }) => host);
-    const node = await this.spawnDb({ encryption: { keys: [KEY] }, hostname: 'host', ...options });
+  async add(options: NetworkDBOptions = {}, host?: string): Promise<ClusterNode> {
+    const seeds = this.dbs.filter((node) => !this.#killed.has(node)).map((node) => node.host);
+    const node = await this.spawnDb(
+      { encryption: { keys: [KEY] }, hostname: 'host', ...options },
+      host,
+    );
     if (seeds.length > 0) await this.settle(node.db.join(seeds));
     await this.settle(node.db.joinNetwork('shop'));
     return node;

@@ -199,7 +199,7 @@ export class KeyManager {
       if (isOurTurn && record?.isLocal === false) this.#tell(record);
     };
     events.listeners.on('join', tellNewProcess);
-    events.onRestart = tellNewProcess;
+    events.onRestart.add(tellNewProcess);
   }
 
   /**

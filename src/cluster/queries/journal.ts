@@ -1,3 +1,4 @@
+import { toHex } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import { excerpt, formatAddress, printable } from '../../runtime/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
@@ -15,6 +16,7 @@ interface Entry {
   readonly about?: Pick<WarningLine, 'host' | 'path'>;
   /** What a recorded event is about, if that can change again and again. */
   readonly subject?: string | undefined;
+  readonly process?: Pick<EventLine, 'process' | 'incarnation'>;
   readonly isOver?: (() => boolean) | undefined;
 }
 
@@ -35,12 +37,17 @@ export class Journal {
    */
   #metAt = 0;
 
-  constructor({ events, ports }: Uses<'events' | 'ports'>) {
+  constructor({ events, ports, table }: Uses<'events' | 'ports' | 'table'>) {
     const { listeners } = events;
     this.#clock = ports.clock;
-    for (const kind of ['join', 'suspect', 'fail', 'leave'] as const) {
-      listeners.on(kind, ({ name }) => this.#keep(this.#events, MAX_EVENTS, { kind, text: name }));
-    }
+    const keepEvent = (kind: string, name: string, incarnation: number): void => {
+      const startId = table.get(name)?.startId;
+      const process = startId?.length ? { process: toHex(startId), incarnation } : {};
+      this.#keep(this.#events, MAX_EVENTS, { kind, text: name, process });
+    };
+    for (const kind of ['join', 'suspect', 'fail', 'leave'] as const)
+      listeners.on(kind, ({ name, incarnation }) => keepEvent(kind, name, incarnation));
+    events.onRestart.add(({ name, incarnation }) => keepEvent('join', name, incarnation));
     listeners.on('join', ({ isLocal }) => {
       if (!isLocal) this.#metAt = this.#count;
     });
@@ -110,11 +117,12 @@ export class Journal {
   /** Events, warnings and notes, oldest first. */
   all(): EventLine[] {
     const now = this.#clock.now();
-    const lineOf = ({ number, at, kind, text }: Entry): EventLine => ({
+    const lineOf = ({ number, at, kind, text, process }: Entry): EventLine => ({
       number,
       kind,
       text,
       agoMs: Math.round(now - at),
+      ...process,
     });
     return [
       ...[...this.#events, ...this.#warnings, ...this.#notes].map(lineOf),

@@ -78,6 +78,10 @@ export type EventLine = Readonly<{
   agoMs: number;
   /** Only in an event that a higher layer has recorded: what it is about, or empty. */
   subject?: string;
+  /** Only in a join, suspicion, failure or leave: the member's start id in hex, which a Go member lacks. */
+  process?: string;
+  /** With `process`: the member's incarnation. */
+  incarnation?: number;
 }>;
 
 /** A line of `probe`: the results of testing the network path to one member. */

@@ -1,40 +1,60 @@
 import type { MemberQueries } from '../../cluster/index.ts';
-import type { Query } from '../../memberlist/index.ts';
-import { StateError, utf8Length } from '../../runtime/index.ts';
-import type { Answered, FoundLine, Survey } from '../survey/index.ts';
-import { answeredOf, collect, field } from '../survey/index.ts';
+import type { CopyLine, EntryLine } from '../../networkdb/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { printable, StateError, utf8Length } from '../../runtime/index.ts';
+import type { Answered, FoundLine, Received } from '../survey/index.ts';
+import { answeredOf, collect, field, linesOf, named } from '../survey/index.ts';
+import type { Observation } from './monitor.ts';
+import { silentOn, sourcesOf } from './sources.ts';
 import type { EntriesAnswer } from './view.ts';
 
-/** Fetches one page of a table. @throws GossipError */
+/** One page of the keys that contain `text`, or the entry `key` with its whole value. */
+interface Wanted {
+  readonly network: string;
+  readonly table: string;
+  readonly text: string;
+  readonly from: string;
+  readonly key: string | undefined;
+}
+
+type Entry = EntriesAnswer['entries'][number];
+type Reader = (
+  client: MemberQueries,
+  via: Address,
+  wanted: Wanted,
+  signal: AbortSignal,
+) => Promise<Entry[]>;
+
+/** Fetches one page of a table, or one whole entry. @throws GossipError */
 export async function readEntries(
   client: MemberQueries,
-  survey: Survey,
+  { survey, tables }: Observation,
   query: URLSearchParams,
 ): Promise<EntriesAnswer> {
-  const [network, table, text, from] = ['network', 'table', 'search', 'from'].map((name) =>
-    (query.get(name) ?? '').slice(0, MAX_NAME_LENGTH),
+  const part = (name: string): string => (query.get(name) ?? '').slice(0, MAX_NAME_LENGTH);
+  const network = part('network');
+  const wanted = {
+    network,
+    table: part('table'),
+    text: part('search').trim(),
+    from: part('from'),
+    key: query.get('key') ?? undefined,
+  };
+  const members = sourcesOf(survey).get(network);
+  const keepers = tables.find((one) => one.network === network && !one.isLastKnown)?.keepers ?? [];
+  const holders = members ?? answeredOf(survey).filter(({ name }) => keepers.includes(name));
+  if (holders.length === 0) {
+    const silent = named(silentOn(survey, network));
+    const why = silent === '' ? 'no member is on this network' : `no answer from ${silent}`;
+    throw new StateError('ERR_REMOTE', why);
+  }
+  const read = members === undefined ? readKept : readHeld;
+  const { member, entries, tookMs } = await askAny(
+    client,
+    holders.slice(0, MAX_ASKED),
+    read,
+    wanted,
   );
-  const standingOf = ({ status }: Answered): string | null | undefined =>
-    status.networks.find((one) => one.network === network)?.standing;
-  // A joining member may lack entries, so it is asked last.
-  const members = answeredOf(survey)
-    .filter((one) => standingOf(one) !== undefined)
-    .sort((a, b) => Number(standingOf(a) === 'joining') - Number(standingOf(b) === 'joining'));
-  const search = { ask: 'search', network, table, text: text?.trim(), from };
-  const { member, lines, tookMs } = await askAny(client, members.slice(0, MAX_ASKED), search);
-  const entries = lines
-    .filter(({ key }) => key !== undefined)
-    .map(({ key, owner, value, sizeBytes }) => {
-      const digits = typeof value === 'string' ? null : readBytes(value).hex;
-      const shown = field.text(value);
-      const shownBytes = digits === null ? utf8Length(shown) : digits.length / 2;
-      return {
-        key: field.text(key),
-        owner: field.text(owner),
-        value: digits === null ? shown : `hex:${digits}`,
-        isCut: shownBytes < field.number(sizeBytes),
-      };
-    });
   const next = entries[PAGE_ENTRIES];
   return {
     member,
@@ -44,14 +64,53 @@ export async function readEntries(
   };
 }
 
+const readHeld: Reader = async (client, via, wanted, signal) => {
+  const ask = wanted.key === undefined ? 'search' : 'entries';
+  const answer = client.ask(via, { ask, ...wanted }, ASK_MS, { signal });
+  const lines = await collect<FoundLine | EntryLine>(answer);
+  return lines.filter(({ key }) => key !== undefined).map((line) => entryOf(line));
+};
+
+/** A keeper cannot search its copy, so this picks the page out of all of it. */
+const readKept: Reader = async (client, via, { text, from, ...scope }, signal) => {
+  const answer = client.ask(via, { ask: 'copy', isKept: true, ...scope }, ASK_MS, { signal });
+  const page: Entry[] = [];
+  for await (const line of linesOf<CopyLine>(answer)) {
+    const { key, value } = line;
+    if (typeof key !== 'string' || value === null || key < from) continue;
+    if (!printable(key).toLowerCase().includes(text.toLowerCase())) continue;
+    const entry = entryOf(line, scope.key === undefined ? SHOWN_LENGTH : Infinity);
+    page.splice(page.findLastIndex((one) => one.key < key) + 1, 0, entry);
+    page.splice(PAGE_ENTRIES + 1);
+  }
+  return page;
+};
+
+function entryOf({ key, owner, value, sizeBytes }: Received<FoundLine>, most = Infinity): Entry {
+  const isText = typeof value === 'string';
+  const sent = isText ? value : readBytes(value).hex;
+  const sentBytes = isText ? utf8Length(sent) : sent.length / 2;
+  const isCut = sent.length > most || sentBytes < field.number(sizeBytes);
+  return {
+    key: field.text(key),
+    owner: field.text(owner),
+    value: (isText ? '' : 'hex:') + sent.slice(0, most),
+    whole: isCut ? new URLSearchParams({ key: field.text(key) }).toString() : null,
+  };
+}
+
 /** Asks one member after the other until one has answered. A member that is late is not waited for. */
-async function askAny(client: MemberQueries, members: readonly Answered[], query: Query) {
-  if (members.length === 0) throw new StateError('ERR_REMOTE', 'no member is on this network');
+async function askAny(
+  client: MemberQueries,
+  members: readonly Answered[],
+  read: Reader,
+  wanted: Wanted,
+) {
   const over = new AbortController();
   const ask = async ({ name, via }: Answered) => {
     const startedAt = client.now();
-    const lines = await collect<FoundLine>(client.ask(via, query, ASK_MS, { signal: over.signal }));
-    return { member: name, lines, tookMs: Math.round(client.now() - startedAt) };
+    const entries = await read(client, via, wanted, over.signal);
+    return { member: name, entries, tookMs: Math.round(client.now() - startedAt) };
   };
   const answers: ReturnType<typeof ask>[] = [];
   try {
@@ -73,6 +132,8 @@ async function askAny(client: MemberQueries, members: readonly Answered[], query
 const readBytes = field.shape({ hex: field.text });
 /** A member sends one more, which starts the next page. */
 const PAGE_ENTRIES = 50;
+/** As much of a value as a member sends in its answer to `search`. */
+const SHOWN_LENGTH = 2_000;
 const MAX_NAME_LENGTH = 1_024;
 const MAX_ASKED = 3;
 const LATE_MS = 1_500;

@@ -5,12 +5,13 @@ import type {
   ClusterEvent,
   Survey,
   Surveyor,
-  TableCount,
   Tests,
 } from '../survey/index.ts';
-import { answeredOf, countTables, faultOf, groupBy, pauseAfter } from '../survey/index.ts';
+import { answeredOf, faultOf, pauseAfter } from '../survey/index.ts';
 import { ratesOf, runTests, testable, Timeline } from '../survey/index.ts';
 import { servicesOf, surveyCalls, withFormerCalls } from '../survey/index.ts';
+import type { ListedTable } from './sources.ts';
+import { listTables } from './sources.ts';
 import type { ViewSample } from './view.ts';
 
 /*
@@ -24,7 +25,7 @@ export interface Observation {
   readonly survey: Survey;
   readonly tests: Tests;
   readonly services: readonly CalledService[];
-  readonly tables: readonly TableCount[];
+  readonly tables: readonly ListedTable[];
   readonly events: readonly ClusterEvent[];
   readonly history: readonly (Omit<ViewSample, 'agoMs'> & { readonly at: number })[];
 }
@@ -41,7 +42,7 @@ export class Monitor {
   #tested = { at: -Infinity, shape: '' };
   #callsDueAt = -Infinity;
   #dueAt = -Infinity;
-  #isBusy = false;
+  #refreshing: Promise<void> | null = null;
 
   constructor(surveyor: Surveyor) {
     this.#surveyor = surveyor;
@@ -51,15 +52,20 @@ export class Monitor {
   /** Starts a survey if one is due. @returns the latest observation, or null if there is no recent one */
   look(): Observation | null {
     const now = this.#surveyor.client.now();
-    if (!this.#isBusy && now >= this.#dueAt) void this.#refresh();
+    if (now >= this.#dueAt) this.#refreshing ??= this.#refresh();
     const latest = this.#latest;
     return latest !== null && now - latest.at < STALE_MS + pauseAfter(latest.survey)
       ? latest
       : null;
   }
 
+  /** As {@link look}, but waits for the survey if there is no recent one, as after a while without viewers. */
+  async recent(): Promise<Observation | null> {
+    if (this.look() === null) await this.#refreshing;
+    return this.look();
+  }
+
   async #refresh(): Promise<void> {
-    this.#isBusy = true;
     let pauseMs = RETRY_MS;
     try {
       this.#latest = await this.#observe();
@@ -72,7 +78,7 @@ export class Monitor {
       if (this.isKeyRefused) this.#latest = null;
     }
     this.#dueAt = this.#surveyor.client.now() + pauseMs;
-    this.#isBusy = false;
+    this.#refreshing = null;
   }
 
   async #observe(): Promise<Observation> {
@@ -80,10 +86,10 @@ export class Monitor {
     const survey = await this.#surveyor.inquire();
     const sample = sampleOf(survey, this.#latest?.survey);
     const answered = answeredOf(survey);
-    const [tests, services, { rows }] = await Promise.all([
+    const [tests, services, tables] = await Promise.all([
       this.#test(survey),
       this.#services(survey),
-      countTables(client, onePerNetwork(answered)),
+      listTables(client, survey, this.#latest?.tables ?? []),
       this.#timeline.update(witnessesAmong(answered)),
     ]);
     const at = client.now();
@@ -96,9 +102,7 @@ export class Monitor {
       survey,
       tests,
       services,
-      tables: [...groupBy(rows, (row) => JSON.stringify([row.network, row.table])).values()].map(
-        ([row]) => row,
-      ),
+      tables,
       events: this.#timeline.events,
       history: history.filter((one) => at - one.at <= HISTORY_MS),
     };
@@ -144,16 +148,6 @@ function sampleOf(survey: Survey, before: Survey | undefined): Omit<ViewSample, 
     for (const { behindMs } of status.lags) sample.lagMs = Math.max(sample.lagMs, behindMs);
   }
   return sample;
-}
-
-/** A few members that cover the networks. */
-function onePerNetwork(members: readonly Answered[]): readonly Answered[] {
-  const covered = new Set<string>();
-  return members.filter(({ status }) => {
-    const before = covered.size;
-    for (const { network } of status.networks) covered.add(network);
-    return covered.size > before;
-  });
 }
 
 /** All members see the same joins and failures, so a few are enough: those with warnings, and the oldest. */

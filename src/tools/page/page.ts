@@ -61,13 +61,12 @@ export class Page {
   async #entries(query: URLSearchParams): Promise<Reply> {
     if (!this.#settings.showsValues)
       return plain(403, 'set showValues in diagnostics() to see entries\n');
-    const observation = this.#monitor.look();
-    const reason = this.#monitor.error ?? 'the cluster has not been surveyed yet';
-    if (observation === null) return plain(503, `${printable(reason)}\n`);
     if (this.#searches >= MAX_SEARCHES) return plain(503, 'too many searches are running\n');
     this.#searches += 1;
     try {
-      return json(await readEntries(this.#surveyor.client, observation.survey, query));
+      const observation = await this.#monitor.recent();
+      if (observation === null) return plain(503, `${printable(this.#monitor.error ?? '')}\n`);
+      return json(await readEntries(this.#surveyor.client, observation, query));
     } catch (error) {
       return plain(502, `${printable((error as Error).message)}\n`);
     } finally {

@@ -40,7 +40,7 @@ export interface ViewMember {
   readonly key: string | null;
   readonly version: string | null;
   readonly upMs: number | null;
-  /** The networks that it is on; null if it has not answered. */
+  /** The networks that it is on; null if it has never answered. */
   readonly networks: readonly string[] | null;
 }
 
@@ -50,6 +50,9 @@ export interface ViewReach {
   readonly nodes: readonly Readonly<{ name: string; group: number }>[];
   /** `a` and `b` are places in `nodes`. */
   readonly paths: readonly Readonly<{ a: number; b: number; fault: string | null }>[];
+  /** How many running members are in `nodes`, and how many there are. */
+  readonly tested: number;
+  readonly running: number;
 }
 
 /** The whole cluster at one survey. */
@@ -70,6 +73,8 @@ export interface ViewTable {
   readonly bytes: number | null;
   readonly isLasting: boolean | null;
   readonly differs: boolean;
+  /** Null if a member of its network has answered. `kept`: another member holds it. `last known`: nobody answers. */
+  readonly standing: 'kept' | 'last known' | null;
   /** The query of `entries.json` that names it. */
   readonly query: string;
 }
@@ -238,7 +243,8 @@ export interface EntriesAnswer {
     key: string;
     owner: string;
     value: string;
-    isCut: boolean;
+    /** If the value is cut: what to add to the table's query to get all of it. */
+    whole: string | null;
   }>[];
   /** What to add to the query for the next page; null on the last. */
   readonly next: string | null;

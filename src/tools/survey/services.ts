@@ -98,15 +98,50 @@ export function instancesOf(survey: Survey): readonly ServiceInstance[] {
 
 /** The services that are registered or read, by network and name. */
 export function servicesOf(survey: Survey): readonly SurveyedService[] {
-  const serviceKey = ({ network, service }: Pick<ServiceInstance, 'network' | 'service'>): string =>
-    keyOf({ network, service, member: null });
+  const reported = reportedServices(survey);
+  const known = new Set(reported.map(serviceKey));
+  return [
+    ...reported,
+    ...lastKnownServices(survey).filter((one) => !known.has(serviceKey(one))),
+  ].sort((a, b) => (serviceKey(a) < serviceKey(b) ? -1 : 1));
+}
+
+/** What the members that do not answer have last registered. Nobody else reports a service that has no callers. */
+function lastKnownServices({ members }: Survey): SurveyedService[] {
+  const instances = members.flatMap(({ name, state, indirect }) =>
+    (indirect?.status.instances ?? [])
+      .filter(({ member }) => member === name)
+      .map(({ network, service, value, state: told }) => {
+        const silent = state === 'dead' ? 'failed' : 'suspect';
+        const shown = indirect?.through === null ? silent : told;
+        return { network, service, member: name, state: shown, value, wholeValue: null };
+      }),
+  );
+  return Array.from(groupBy(instances, serviceKey).values(), (rows) => {
+    const [{ network, service }] = rows;
+    const listed = rows.filter(({ state }) => state === 'listed').length;
+    const name = `${network}/${service}`;
+    return {
+      network,
+      service,
+      name,
+      rows,
+      listed,
+      unseen: 0,
+      readers: 0,
+      failingOpen: [],
+      isDown: listed === 0,
+    };
+  });
+}
+
+function reportedServices(survey: Survey): SurveyedService[] {
   const rowsByService = groupBy(instancesOf(survey), serviceKey);
   const reports = answeredOf(survey).flatMap(({ name, status }) =>
     status.services.map((report) => ({ ...report, by: name })),
   );
   const unanswered = survey.members.filter((one) => isPresent(one) && one.status === null).length;
   return [...groupBy(reports, serviceKey)]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, told]): SurveyedService => {
       const [{ network, service }] = told;
       const rows = rowsByService.get(key) ?? [];
@@ -128,6 +163,10 @@ export function servicesOf(survey: Survey): readonly SurveyedService[] {
       };
     })
     .filter(({ rows, unseen }) => rows.length + unseen > 0);
+}
+
+function serviceKey({ network, service }: Pick<ServiceInstance, 'network' | 'service'>): string {
+  return keyOf({ network, service, member: null });
 }
 
 function keyOf(row: Pick<ServiceInstance, 'network' | 'service' | 'member'>): string {

@@ -34,7 +34,7 @@ interface Counts {
   readonly failures: readonly string[];
 }
 
-/** Asks members for the sizes of their tables. @param withKept - whether to list kept tables too, without their sizes */
+/** Asks members for the sizes of their tables. @param withKept - whether to list kept tables too, without their bytes */
 export async function countTables(
   client: MemberQueries,
   members: readonly Surveyed[],
@@ -61,7 +61,10 @@ export async function countTables(
         };
         networks.set(line.network, { names: names.add(name), tables });
         if (line.table === null) continue;
-        tables.set(line.table, (tables.get(line.table) ?? new Map<string, Line>()).set(name, line));
+        const copies = tables.get(line.table) ?? new Map<string, Line>();
+        // A kept table has a line for each of its writers.
+        const entries = line.entries + (copies.get(name)?.entries ?? 0);
+        tables.set(line.table, copies.set(name, { ...line, entries }));
       }
     } catch (error) {
       failures.push(`${name}: ${(error as Error).message}`);

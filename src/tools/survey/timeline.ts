@@ -2,6 +2,8 @@ import type { EventLine, MemberQueries } from '../../cluster/index.ts';
 import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { number, optional, shape, text } from './fields.ts';
+import type { JournalPlace, Run, Sighting } from './membership-events.ts';
+import { findReported, isOfMembership } from './membership-events.ts';
 import type { Answered } from './surveyed.ts';
 
 /** Something that happened in the cluster. */
@@ -19,21 +21,23 @@ export interface ClusterEvent {
 }
 
 /** An event as one member tells it. */
-type Told = Omit<ClusterEvent, 'by'> & { readonly member: string; readonly number: number };
+type Told = Omit<ClusterEvent, 'by'> & Sighting & JournalPlace & { readonly member: string };
 
 interface OpenEvent extends ClusterEvent {
   text: string;
   readonly by: string[];
-  /** For a recorded event, its number in the journal of each witness. */
-  readonly numbers: Map<string, number>;
+  process: string | null;
+  incarnation: number;
+  /** Its place in the journal of each witness. */
+  readonly reports: Map<string, JournalPlace>;
 }
 
-/** The events of all members, merged. What several members saw at about the same time is one event. */
+/** The events of all members, merged. What several members have seen is one event. */
 export class Timeline {
   readonly #client: MemberQueries;
   #events: OpenEvent[] = [];
-  /** When each member that was lately asked last answered. */
-  readonly #heardAt = new Map<string, number>();
+  /** The process of each member that has lately answered. */
+  readonly #runs = new Map<string, Run>();
 
   constructor(client: MemberQueries) {
     this.#client = client;
@@ -47,8 +51,8 @@ export class Timeline {
   /** Asks the members. @returns the new events, oldest first */
   async update(members: readonly Answered[]): Promise<readonly ClusterEvent[]> {
     const told = await mapSome(members, WIDTH, (member) => this.#eventsOf(member));
-    for (const [name, at] of this.#heardAt)
-      if (this.#client.now() - at > AGREEING_MS) this.#heardAt.delete(name);
+    for (const [name, { heardAt }] of this.#runs)
+      if (this.#client.now() - heardAt > AGREEING_MS) this.#runs.delete(name);
     // What has been dropped from a full timeline must not come back as new.
     const [builtInFrom = 0, recordedFrom = 0] = builtInAndRecorded(this.#events).map((events) =>
       events.length < MAX_EVENTS ? -Infinity : events[0]?.at,
@@ -64,15 +68,19 @@ export class Timeline {
       const { member, number, ...event } = line;
       if (event.at <= (event.subject === null ? builtInFrom : recordedFrom)) continue;
       const family = listOf(event);
-      let same = isOfCaller(event.kind)
-        ? findAgreeing(family, line)
-        : (findSame(family, line) ?? findLate(family, line, this.#heardAt.get(event.text)));
+      let same = this.#find(family, line);
       if (same === undefined) {
-        same = { ...event, by: [], numbers: new Map() };
+        same = { ...event, by: [], reports: new Map() };
         family.push(same);
         fresh.push(same);
       }
-      if (event.subject !== null) same.numbers.set(member, number);
+      // A late suspicion adds nothing to the end of a member, and its witness will report that too.
+      if (event.kind === 'suspect' && same.kind !== 'suspect') continue;
+      same.reports.set(member, { number, at: event.at });
+      if (same.process === null) {
+        same.process = event.process;
+        same.incarnation = event.incarnation;
+      }
       // A caller's text says how long the failures had lasted, which fits only the time of the first.
       if (!isOfCaller(event.kind) && event.text.length > same.text.length) same.text = event.text;
       if (same.by.length < MAX_WITNESSES && !same.by.includes(member)) same.by.push(member);
@@ -84,11 +92,17 @@ export class Timeline {
     return latestEvents(fresh, MAX_EVENTS);
   }
 
+  #find(family: readonly OpenEvent[], line: Told): OpenEvent | undefined {
+    if (isOfCaller(line.kind)) return findAgreeing(family, line);
+    if (line.subject !== null || !isOfMembership(line.kind)) return findSame(family, line);
+    return findReported(family, line, this.#runs.get(line.text));
+  }
+
   async #eventsOf(member: Answered): Promise<Told[]> {
     const { name, via, status } = member;
     const lines = await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => []);
     const now = this.#client.now();
-    if (lines.length > 0) this.#heardAt.set(name, now);
+    if (lines.length > 0) this.#runs.set(name, { startedAt: now - status.uptimeMs, heardAt: now });
     return lines
       .slice(0, MAX_EVENTS)
       .map(readEvent)
@@ -108,36 +122,17 @@ function findSame(
 ): OpenEvent | undefined {
   const near = alike.filter((event) => event.kind === kind && Math.abs(event.at - at) < SAME_MS);
   if (subject === null) return near[0];
-  const known = near.find(({ numbers }) => numbers.get(member) === number);
+  const known = near.find(({ reports }) => reports.get(member)?.number === number);
   if (known !== undefined || subject === '') return known;
   return near.findLast(
-    (event) => !event.numbers.has(member) && Math.abs(event.at - at) < SAME_RECORDED_MS,
+    (event) => !event.reports.has(member) && Math.abs(event.at - at) < SAME_RECORDED_MS,
   );
-}
-
-/**
- * A member that was frozen or cut off learns late that another has failed or left. Its report joins the earlier one,
- * unless that member has run since.
- *
- * @param heardAt - when the member that the event is about last answered us
- */
-function findLate(
-  ofMember: readonly OpenEvent[],
-  { at, kind }: Told,
-  heardAt = -Infinity,
-): OpenEvent | undefined {
-  if (familyOf(kind) !== 'membership' || kind === 'join') return undefined;
-  const earlier = ofMember.filter((event) => event.at <= at).sort((a, b) => a.at - b.at);
-  const life = earlier.slice(earlier.findLastIndex((event) => event.kind === 'join') + 1);
-  const end = life.findLast((event) => event.kind !== 'suspect');
-  if (end === undefined || end.at < heardAt || at - end.at > AGREEING_MS) return undefined;
-  return life.findLast((event) => event.kind === kind) ?? (kind === 'suspect' ? end : undefined);
 }
 
 /** The kinds whose events about one subject depend on each other. */
 function familyOf(kind: string): string {
   if (isOfCaller(kind)) return 'caller';
-  return ['join', 'suspect', 'fail', 'leave'].includes(kind) ? 'membership' : kind;
+  return isOfMembership(kind) ? 'membership' : kind;
 }
 
 function isOfCaller(kind: string): boolean {
@@ -153,9 +148,11 @@ function findAgreeing(
   { at, kind, member, number }: Told,
 ): OpenEvent | undefined {
   const near = ofInstance.filter((event) => Math.abs(event.at - at) < AGREEING_MS + SAME_MS);
-  const known = near.find((event) => event.kind === kind && event.numbers.get(member) === number);
+  const known = near.find(
+    (event) => event.kind === kind && event.reports.get(member)?.number === number,
+  );
   const latest = near.findLast((event) => event.at <= at && at - event.at < AGREEING_MS);
-  return known ?? (latest?.kind === kind && !latest.numbers.has(member) ? latest : undefined);
+  return known ?? (latest?.kind === kind && !latest.reports.has(member) ? latest : undefined);
 }
 
 /**
@@ -177,12 +174,16 @@ function builtInAndRecorded<Event extends ClusterEvent>(events: readonly Event[]
   ];
 }
 
-const readEvent = shape<Read<EventLine, 'number' | 'kind' | 'text' | 'agoMs', 'subject'>>({
+const readEvent = shape<
+  Read<EventLine, 'number' | 'kind' | 'text' | 'agoMs' | 'incarnation', 'subject' | 'process'>
+>({
   number,
   kind: text,
   text,
   agoMs: number,
   subject: optional(text),
+  process: optional(text),
+  incarnation: number,
 });
 const WIDTH = 64;
 const ASK_MS = 5_000;

@@ -7,13 +7,13 @@ import type { TestContext } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { QueryClient } from '../../../src/cluster/index.ts';
+import { json } from '../../../src/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { Page, send, targetOf } from '../../../src/tools/page/index.ts';
 import { Surveyor } from '../../../src/tools/survey/index.ts';
 import { openPage } from '../../support/chromium.ts';
-import type { Shop } from '../../support/shop.ts';
-import { KEY } from '../../support/shop.ts';
+import { KEY, Shop } from '../../support/shop.ts';
 
 /** Serves the page of a cluster, and opens it. */
 export async function browse(t: TestContext, shop: Shop) {
@@ -84,4 +84,21 @@ export async function browse(t: TestContext, shop: Shop) {
   };
 
   return { call, click, client, evaluate, origin, photograph, press, shows, type };
+}
+
+/** Opens the page of a cluster whose member d2 has written these tables. */
+export async function operate(t: TestContext, tables: Record<string, readonly string[]>, size = 3) {
+  const shop = await Shop.of(size);
+  const table = (name: string) =>
+    shop.node(2).db.network('shop')!.table(name, json(), { lifetime: 'network' });
+  for (const [name, keys] of Object.entries(tables))
+    for (const key of keys) table(name).set(key, `secret of ${key}`);
+  await shop.sleep(3_000);
+  const page = await browse(t, shop);
+  t.after(async () => {
+    await shop.settle(page.client.close());
+    await shop.close();
+  });
+  await page.shows('#verdict', /OK/);
+  return { ...page, shop, table };
 }

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { QueryClient } from '../../../src/cluster/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import type * as Survey from '../../../src/tools/survey/index.ts';
 import {
   answeredOf,
   diagnose,
@@ -10,8 +11,12 @@ import {
   Surveyor,
   Timeline,
 } from '../../../src/tools/survey/index.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { settleFully } from '../../support/command.ts';
+import { needs } from '../../support/releases.ts';
+import { addReleased } from '../../support/settings.ts';
 import { KEY, Shop } from '../../support/shop.ts';
+import { slow } from '../../support/slow.ts';
 
 /** Four members, and an operator on another machine. */
 async function watched() {
@@ -66,3 +71,101 @@ test('a late report of a kill joins the first, unless the member has run since',
   assert.deepEqual(await failuresOf('d5'), ['d1,d2', 'd3']);
   await close();
 });
+
+/** Members report no join in their own first seconds, so the third starts later. */
+async function joinedByThird(): Promise<Shop> {
+  const shop = await Shop.of(2);
+  await shop.sleep(3_000);
+  await shop.add();
+  await shop.sleep(3_000);
+  return shop;
+}
+
+/** What `networkdb events` prints about one member. */
+async function historyOf(shop: Shop, name: string): Promise<string[]> {
+  const { output } = await shop.run(['events']);
+  return [...output.matchAll(new RegExp(`(join|fail|leave) +${name} `, 'g'))].map(
+    ([, kind]) => kind!,
+  );
+}
+
+for (const address of ['its', 'another']) {
+  const restart = (shop: Shop) =>
+    shop.add({ nodeName: 'd3' }, address === 'its' ? shop.node(3).host : undefined);
+
+  test(`quick kills are listed one by one, with restarts at ${address} address`, async () => {
+    const shop = await joinedByThird();
+    for (const number of [3, 4]) {
+      await shop.kill(number);
+      await shop.sleep(5_000);
+      await restart(shop);
+      await shop.sleep(2_000);
+    }
+    assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join', 'fail', 'join']);
+    await shop.close();
+  });
+
+  test(`a kill that a frozen member reports after the restart at ${address} address is listed once`, async () => {
+    const shop = await joinedByThird();
+    shop.node(2).runtime.pause(35_000);
+    await shop.kill(3);
+    await shop.sleep(38_000);
+    await restart(shop);
+    await shop.sleep(20_000);
+    assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join']);
+    await shop.close();
+  });
+}
+
+test('a process that freezes twice fails twice', async () => {
+  const shop = await joinedByThird();
+  for (let round = 0; round < 2; round += 1) {
+    shop.node(3).runtime.pause(40_000);
+    await shop.sleep(50_000);
+  }
+  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join', 'fail', 'join']);
+  await shop.close();
+});
+
+test('a restart that is too quick to be a failure is listed as a join', async () => {
+  const shop = await joinedByThird();
+  await shop.kill(3);
+  await shop.add({ nodeName: 'd3' }, shop.node(3).host);
+  await shop.sleep(6_000);
+  await shop.kill(4);
+  await shop.sleep(20_000);
+  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'join', 'fail']);
+  await shop.close();
+});
+
+slow(
+  "members of the last release and of this one read each other's events",
+  needs(LAST_RELEASE),
+  async () => {
+    const shop = await joinedByThird();
+    await addReleased(shop, LAST_RELEASE);
+    shop.node(4).runtime.pause(35_000);
+    await shop.kill(3);
+    await shop.sleep(38_000);
+    await shop.add({ nodeName: 'd3' }, shop.node(3).host);
+    await shop.sleep(2_000);
+    await shop.kill(5);
+    await shop.sleep(20_000);
+    assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join', 'fail']);
+    assert.match(
+      (await shop.run(['events'])).output,
+      /fail +d3 +\(3 members\)\n(.*\n)*.*fail +d3 +\(3 members/,
+    );
+
+    const old = await loadRelease<typeof Survey>(LAST_RELEASE, 'tools/survey/index.js');
+    const { queries, localMember } = shop.node(4).db;
+    const survey = await settleFully(shop, new old.Surveyor(queries, () => [localMember]).survey());
+    const events = await settleFully(
+      shop,
+      new old.Timeline(queries).update(old.answeredOf(survey)),
+    );
+    const failure = events.findLast(({ kind, text }) => kind === 'fail' && text === 'd3');
+    assert.deepEqual(failure?.by.toSorted(), ['d1', 'd2', 'd4']);
+    await shop.close();
+  },
+);

@@ -82,7 +82,8 @@ slow(
     assert.deepEqual([first.member, first.entries.length], ['d2', 50]);
     assert.equal((await read(first.next!)).entries[0]?.key, '\\u{202e}1050');
     const { entries, next } = await read('search=2199');
-    assert.deepEqual([entries.length, entries[0]?.isCut, next], [1, true, null]);
+    assert.deepEqual([entries.length, entries[0]?.value.length, next], [1, 2_000, null]);
+    assert.equal((await read(entries[0]!.whole!)).entries[0]?.value.length, 5_002);
     await shop.close();
   },
 );

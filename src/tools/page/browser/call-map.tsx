@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 
 import { latencyText, rateText, successText } from '../../survey/calls/figures.ts';
 import type { ViewBox, ViewEdge, ViewMap } from '../view.ts';
+import { labelsOf } from './labels.ts';
 import { count, Section } from './parts.tsx';
 import { SERVICE_TONES } from './services.tsx';
 
@@ -13,7 +14,7 @@ const FULL_WIDTH = 1_130;
 const GAP = { least: 56, most: 170 };
 /** A wider map scrolls rather than shrink its text further. */
 const LEAST_SCALE = 0.75;
-const LABEL_LENGTH = 18;
+const PADDING = 9;
 const EDGE_TONES = { ok: 'plain', failing: 'bad' } as const;
 
 /** Who calls whom, from left to right. Pointing at a box, or focusing it, singles out its calls. */
@@ -27,6 +28,11 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
   const room = (FULL_WIDTH - BOX.width) / gaps - BOX.width;
   const step = BOX.width + Math.max(GAP.least, Math.min(GAP.most, room));
   const width = gaps * step + BOX.width + 4 * MARGIN;
+  const names = boxes.map(({ label }) => label);
+  const labels = useMemo(
+    () => labelsOf(names, BOX.width - 2 * PADDING, '600 12px'),
+    [names.join('\n')],
+  );
   const failing = edges.filter(({ state }) => state === 'failing');
   const summary =
     failing.length === 0
@@ -53,6 +59,7 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
             <Box
               key={box.id}
               box={box}
+              shortLabel={labels[at] ?? ''}
               x={box.column * step}
               isFaded={chosen >= 0 && !near.has(at)}
               choose={choose}
@@ -71,6 +78,7 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
 
 function Box(props: {
   box: ViewBox;
+  shortLabel: string;
   x: number;
   isFaded: boolean;
   choose: (id: string | null) => void;
@@ -91,10 +99,10 @@ function Box(props: {
     >
       <title>{service === null ? `${label}: ${title}` : `${title}: ${service.state}`}</title>
       <rect y={-BOX.height / 2} width={BOX.width} height={BOX.height} rx="6" />
-      <text x="9" y="-3">
-        {shortened(label)}
+      <text x={PADDING} y="-3">
+        {props.shortLabel}
       </text>
-      <text x="9" y="12" class="figures">
+      <text x={PADDING} y="12" class="figures">
         {captionOf(props.box)}
       </text>
     </g>
@@ -107,14 +115,6 @@ function captionOf({ service }: ViewBox): string {
   if (state === 'no healthy instance') return state;
   if (calls.count === 0) return 'no calls reported';
   return `${rateText(calls)}/s · ${successText(calls) ?? ''} · ${latencyText(calls.p50Ms)}`;
-}
-
-/** Names often share their start, and those of pods their end too, so the middle goes. */
-function shortened(label: string): string {
-  const signs = Array.from(label);
-  if (signs.length <= LABEL_LENGTH) return label;
-  const half = LABEL_LENGTH / 2;
-  return `${signs.slice(0, half - 1).join('')}…${signs.slice(-half).join('')}`;
 }
 
 function Edge(props: {

@@ -6,21 +6,30 @@ import type { Column } from './parts.tsx';
 import { Pager, Rows, Search, Verbatim } from './parts.tsx';
 import { usePolled } from './polling.tsx';
 
-/** One page of a table. It shows only the latest answer to the present search, or else why there is none. */
-export function Entries({ table, name }: { table: ViewTable; name: string }): JSX.Element {
-  const [search, setSearch] = useState('');
+/** Where the operator is in a table. */
+export interface Place {
+  readonly search: string;
   /** How each page after the first was reached. */
-  const [trail, setTrail] = useState<readonly string[]>([]);
+  readonly trail: readonly string[];
+}
+
+type Entry = EntriesAnswer['entries'][number];
+
+/** One page of a table. It shows only the latest answer to the present search, or else why there is none. */
+export function Entries(props: {
+  table: ViewTable;
+  name: string;
+  place: Place;
+  goTo: (place: Place) => void;
+}): JSX.Element {
+  const { table, name, goTo } = props;
+  const { search, trail } = props.place;
   const query = [table.query, new URLSearchParams({ search }).toString(), ...trail.slice(-1)];
   const url = `entries.json?${query.join('&')}`;
   const polled = usePolled<EntriesAnswer>(url, pauseAfter);
   const error = polled.url === url ? polled.error : null;
   const data = polled.url === url && error === null ? polled.data : null;
   const next = data?.next ?? null;
-  const onSearch = (text: string): void => {
-    setSearch(text);
-    setTrail([]);
-  };
   const lifetime =
     table.isLasting === null ? '' : table.isLasting ? 'Lasting. ' : 'Owned by its writers. ';
   const source = data && `As ${data.member} held it at ${polled.at.toLocaleTimeString()}.`;
@@ -33,16 +42,22 @@ export function Entries({ table, name }: { table: ViewTable; name: string }): JS
           </h3>
           <span class="dim">
             {lifetime}
+            {table.standing === 'kept' && 'Kept by members that are not on its network. '}
             {source}
           </span>
         </div>
-        <Search label="Search keys" value={search} onChange={onSearch} />
+        <Search
+          label="Search keys"
+          value={search}
+          onChange={(text) => goTo({ search: text, trail: [] })}
+        />
       </div>
       {error === null ? (
         // The key makes another page start at its top.
         <div key={url} class="scroll" tabIndex={0} role="region" aria-label="Entries">
           <Rows
-            columns={COLUMNS}
+            columns={columnsOf(table)}
+            keyOf={({ key }) => key}
             rows={data?.entries ?? []}
             ifNone={data === null ? 'Loading…' : 'No key matches.'}
           />
@@ -54,8 +69,8 @@ export function Entries({ table, name }: { table: ViewTable; name: string }): JS
       )}
       <Pager
         text={`Page ${trail.length + 1}`}
-        back={trail.length > 0 ? () => setTrail(trail.slice(0, -1)) : null}
-        next={next === null ? null : () => setTrail([...trail, next])}
+        back={trail.length > 0 ? () => goTo({ search, trail: trail.slice(0, -1) }) : null}
+        next={next === null ? null : () => goTo({ search, trail: [...trail, next] })}
       />
     </div>
   );
@@ -66,16 +81,45 @@ function pauseAfter(answer: EntriesAnswer | null): number {
   return answer === null ? 1_000 : Math.max(2_000, 10 * answer.tookMs);
 }
 
-const COLUMNS: readonly Column<EntriesAnswer['entries'][number]>[] = [
-  { title: 'Key', cell: ({ key }) => key, kind: 'name' },
-  {
-    title: 'Value',
-    cell: ({ value, isCut }) => (
-      <code>
-        <Verbatim text={isCut ? `${value}…` : value} />
-      </code>
-    ),
-    kind: 'wide',
-  },
-  { title: 'Written by', cell: ({ owner }) => owner },
-];
+function columnsOf(table: ViewTable): readonly Column<Entry>[] {
+  return [
+    { title: 'Key', cell: ({ key }) => key, kind: 'name' },
+    { title: 'Value', cell: (entry) => <Value table={table} entry={entry} />, kind: 'wide' },
+    { title: 'Written by', cell: ({ owner }) => owner },
+  ];
+}
+
+/** The start of a value, and on request all of it. */
+function Value({ table, entry }: { table: ViewTable; entry: Entry }): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  const { value, whole } = entry;
+  if (whole === null) return <Code text={value} />;
+  return (
+    <>
+      <button type="button" class="fold" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        Whole value
+      </button>
+      {isOpen ? (
+        <WholeValue url={`entries.json?${table.query}&${whole}`} />
+      ) : (
+        <Code text={`${value}…`} />
+      )}
+    </>
+  );
+}
+
+function WholeValue({ url }: { url: string }): JSX.Element {
+  const { data, error } = usePolled<EntriesAnswer>(url, pauseAfter);
+  if (error !== null) return <span role="alert">The value could not be read: {error}</span>;
+  const entry = data?.entries[0];
+  if (entry !== undefined) return <Code text={entry.value} />;
+  return <span class="dim">{data === null ? 'Loading…' : 'It has been deleted.'}</span>;
+}
+
+function Code({ text }: { text: string }): JSX.Element {
+  return (
+    <code>
+      <Verbatim text={text} />
+    </code>
+  );
+}

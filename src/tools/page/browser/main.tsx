@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { render } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { duration } from '../../../runtime/text.ts';
 import type { View, ViewAnswer } from '../view.ts';
@@ -26,18 +26,26 @@ function App(): JSX.Element {
   const polled = usePolled<ViewAnswer>(`view.json?${query.toString()}`, (data) =>
     data?.view === null ? 300 : 1_000,
   );
-  const view = polled.data?.view ?? null;
+  // The server drops a survey that has grown old, as behind a hidden tab. The page stays as it is until the next one.
+  const shown = useRef<View | null>(null);
+  const latest = polled.data?.view ?? null;
+  if (latest !== null || polled.data?.isKeyRefused === true) shown.current = latest;
+  const view = shown.current;
   const error = polled.error ?? polled.data?.error ?? null;
   const trouble = polled.error === null && polled.data?.isKeyRefused ? 'Key revoked' : 'No contact';
   const verdict = error === null ? view && headlineOf(view) : trouble.toUpperCase();
   useEffect(() => {
     document.title = [verdict, view?.name ?? 'networkdb'].filter(Boolean).join(' · ');
   }, [verdict, view?.name]);
+  // The browser has looked for the section in the address before there was one.
+  useLayoutEffect(() => {
+    document.getElementById(location.hash.slice(1))?.scrollIntoView();
+  }, [view === null]);
   return (
     <>
       <header>
         <div>
-          <h1>{view?.name ?? 'networkdb'}</h1>
+          <h1 title={view?.name}>{view?.name ?? 'networkdb'}</h1>
           <span role="status">
             {verdict && (
               <Badge tone={view === null || error !== null ? 'bad' : toneOf(view)}>{verdict}</Badge>
@@ -48,11 +56,7 @@ function App(): JSX.Element {
               <a href={`#${name.toLowerCase()}`}>{name}</a>
             ))}
           </nav>
-          {view !== null && error === null && (
-            <span class="dim age">
-              {view.ageMs < 5_000 ? 'live' : `${duration(view.ageMs)} old`}
-            </span>
-          )}
+          {view !== null && error === null && <span class="dim age">{ageOf(latest)}</span>}
         </div>
       </header>
       {error !== null && (
@@ -63,7 +67,7 @@ function App(): JSX.Element {
       {view === null ? (
         error === null && <p class="none">Asking the members…</p>
       ) : (
-        <main class={error === null ? '' : 'stale'}>
+        <main class={error === null && latest !== null ? '' : 'stale'}>
           <Verdict view={view} />
           {view.map.edges.length > 0 && <CallMap map={view.map} />}
           {view.services.length > 0 && <Services view={view} />}
@@ -82,6 +86,11 @@ function App(): JSX.Element {
       )}
     </>
   );
+}
+
+function ageOf(view: View | null): string {
+  if (view === null) return 'updating…';
+  return view.ageMs < 5_000 ? 'live' : `${duration(view.ageMs)} old`;
 }
 
 function headlineOf({ verdict, serviceProblemCount }: View): string {

@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { Fragment } from 'preact';
+import { useRef } from 'preact/hooks';
 
 import { duration } from '../../../runtime/text.ts';
 
@@ -126,9 +127,11 @@ export function Pager(props: {
   next: (() => void) | null;
 }): JSX.Element | null {
   const { back, next } = props;
-  if (back === null && next === null) return null;
+  const pager = useRef<HTMLDivElement>(null);
+  const hasFocus = pager.current?.contains(document.activeElement) === true;
+  if (back === null && next === null && !hasFocus) return null;
   return (
-    <div class="pager">
+    <div class="pager" ref={pager}>
       <span>{props.text}</span>
       <button type="button" aria-disabled={back === null} onClick={() => back?.()}>
         Previous

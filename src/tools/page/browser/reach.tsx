@@ -1,10 +1,12 @@
 import type { JSX } from 'preact';
 
 import type { ViewReach } from '../view.ts';
-import { Section } from './parts.tsx';
+import { labelsOf } from './labels.ts';
+import { count, Section } from './parts.tsx';
 
 /** The members on a circle, with a gap between groups, and a line for each tested path. */
-export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.Element {
+export function Reach({ reach }: { reach: ViewReach }): JSX.Element {
+  const { nodes, paths, tested, running } = reach;
   const groups = [...new Set(nodes.map(({ group }) => group))];
   const gap = groups.length > 1 ? 1 : 0;
   const slots = nodes.length + gap * groups.length;
@@ -13,11 +15,16 @@ export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.El
     return { x: -Math.sin(2 * Math.PI * turn), y: -Math.cos(2 * Math.PI * turn) };
   });
   const faults = paths.filter(({ fault }) => fault !== null).length;
-  const summary = `${paths.length - faults} of ${paths.length} paths work`;
-  const labels = labelsOf(nodes.map(({ name }) => name));
+  const sample = tested < running ? `, in a sample of ${tested} of ${count(running)} members` : '';
+  const summary = `${paths.length - faults} of ${paths.length} paths work${sample}`;
+  const labels = labelsOf(
+    nodes.map(({ name }) => name),
+    LABEL_WIDTH,
+    '12px',
+  );
   return (
     <Section id="reach" title="Who reaches whom" aside={<span class="dim">{summary}</span>}>
-      <svg class="reach" viewBox="-230 -125 460 250" role="img" aria-label={summary}>
+      <svg class="reach" viewBox="-230 -140 460 280" role="img" aria-label={summary}>
         {paths.map(({ a, b, fault }) => (
           <line
             class={fault === null ? 'good' : fault === 'no path' ? 'bad' : 'warn'}
@@ -52,11 +59,6 @@ export function Reach({ reach: { nodes, paths } }: { reach: ViewReach }): JSX.El
   );
 }
 
-/** Long names, such as those of pods, differ at the end. Many labels need to be shorter. */
-function labelsOf(names: readonly string[]): string[] {
-  const most = names.length > 8 ? 7 : 15;
-  return names.map((name) => (name.length > most ? `…${name.slice(1 - most)}` : name));
-}
-
 const WIDE = 110;
-const HIGH = 95;
+const HIGH = 110;
+const LABEL_WIDTH = 102;

@@ -3,8 +3,11 @@ import { useState } from 'preact/hooks';
 
 import { byteSize } from '../../../runtime/text.ts';
 import type { View, ViewTable } from '../view.ts';
+import type { Place } from './entries.tsx';
 import { Entries } from './entries.tsx';
 import { Badge, count, Search, Section, Verbatim } from './parts.tsx';
+
+const START: Place = { search: '', trail: [] };
 
 /** The list of tables, beside the entries of the chosen one. Values can be secrets, so only a click opens a table. */
 export function Tables({
@@ -14,11 +17,17 @@ export function Tables({
 }: Pick<View, 'tables' | 'omittedTables' | 'showsValues'>): JSX.Element | null {
   const [filter, setFilter] = useState('');
   const [clicked, setClicked] = useState<ViewTable | null>(null);
+  // The filter can take the chosen table off the page for a while, so its place is kept here.
+  const [place, goTo] = useState(START);
+  const choose = (table: ViewTable | null): void => {
+    setClicked(table);
+    goTo(START);
+  };
   // Members do not report an empty table. The chosen one stays, and with it the operator's search.
   const all =
     clicked === null || tables.some(({ query }) => query === clicked.query)
       ? tables
-      : [...tables, { ...clicked, entries: 0, bytes: null, differs: false }];
+      : [...tables, { ...clicked, entries: 0, bytes: null, differs: false, standing: null }];
   if (all.length === 0) return null;
   const wanted = filter.trim().toLowerCase();
   const found = all.filter((one) => nameOf(one).toLowerCase().includes(wanted));
@@ -40,10 +49,13 @@ export function Tables({
                 <button
                   type="button"
                   aria-pressed={one === chosen}
-                  onClick={() => setClicked(one === chosen ? null : one)}
+                  onClick={() => choose(one === chosen ? null : one)}
                 >
                   <Verbatim text={nameOf(one)} />
                   {one.differs && <Badge tone="bad">differs</Badge>}
+                  {one.standing !== null && (
+                    <Badge tone={one.standing === 'kept' ? 'plain' : 'warn'}>{one.standing}</Badge>
+                  )}
                   <span class="dim">
                     {count(one.entries)}
                     {one.bytes !== null && ` · ${byteSize(one.bytes)}`}
@@ -60,7 +72,13 @@ export function Tables({
           ) : chosen === undefined ? (
             <p class="none">Choose a table to see its keys and values.</p>
           ) : (
-            <Entries key={chosen.query} table={chosen} name={nameOf(chosen)} />
+            <Entries
+              key={chosen.query}
+              table={chosen}
+              name={nameOf(chosen)}
+              place={place}
+              goTo={goTo}
+            />
           )}
         </div>
       )}
