@@ -1,8 +1,7 @@
 import type { NetworkDBOptions } from '../src/networkdb/index.ts';
 import { NetworkDB } from '../src/networkdb/index.ts';
-import type { MemoryRuntime } from '../src/simulator/index.ts';
-import { createMemoryRuntime } from '../src/simulator/index.ts';
-import { MemberCluster } from './memberlists.ts';
+import type { MemoryFiles, MemoryRuntime } from '../src/simulator/index.ts';
+import { hostOf, MemberCluster } from './memberlists.ts';
 
 /** One simulated process with a NetworkDB in it. */
 export interface ClusterNode {
@@ -11,20 +10,33 @@ export interface ClusterNode {
   readonly host: string;
 }
 
+/** What else a process starts with. */
+export interface ProcessOptions {
+  /** Its disk, such as that of an earlier process. */
+  readonly files?: MemoryFiles;
+  readonly seed?: number;
+  /** The class of another release. */
+  readonly release?: Pick<typeof NetworkDB, 'create'>;
+}
+
 /** A cluster of NetworkDB nodes in virtual time: membership, codec and tables all real. */
 export class DbCluster extends MemberCluster {
   readonly dbs: ClusterNode[] = [];
   #spawned = 0;
 
   /** Starts a node named `dN` on `host`, by default `10.1.0.N`. */
-  async spawnDb(options: NetworkDBOptions = {}, host?: string): Promise<ClusterNode> {
+  async spawnDb(
+    options: NetworkDBOptions = {},
+    host?: string,
+    { release = NetworkDB, ...process }: ProcessOptions = {},
+  ): Promise<ClusterNode> {
     this.#spawned += 1;
-    const at = host ?? `10.1.0.${this.#spawned}`;
+    const at = host ?? hostOf('10.1', this.#spawned);
     const seed = 77_000 + this.#spawned;
-    const runtime = createMemoryRuntime({ network: this.network, host: at, seed });
+    const { runtime, ports } = this.startProcess({ host: at, seed, ...process });
     const nodeName = `d${this.#spawned}`;
     const db = await this.settle(
-      NetworkDB.create({ nodeName, bindAddress: at, runtime, ...options }),
+      release.create({ nodeName, bindAddress: at, runtime: ports, ...options }),
     );
     const node = { db, runtime, host: at };
     this.dbs.push(node);

@@ -1,4 +1,8 @@
-import type { MemberlistDelegates, MemberlistOptions } from '../src/memberlist/index.ts';
+import type {
+  MemberlistDelegates,
+  MemberlistOptions,
+  RuntimeOptions,
+} from '../src/memberlist/index.ts';
 import { Memberlist } from '../src/cluster/index.ts';
 import { SeededRandom } from '../src/runtime/index.ts';
 import type { MemoryFiles, MemoryNetworkOptions, MemoryRuntime } from '../src/simulator/index.ts';
@@ -21,6 +25,7 @@ export class MemberCluster {
   readonly clock: VirtualClock;
   readonly network: MemoryNetwork;
   readonly nodes: MemberNode[] = [];
+  readonly #runtimes: MemoryRuntime[] = [];
   #spawned = 0;
   readonly #seed: number;
 
@@ -49,11 +54,10 @@ export class MemberCluster {
     o: { host?: string; delegates?: MemberlistDelegates; files?: MemoryFiles } = {},
   ): Promise<MemberNode> {
     this.#spawned += 1;
-    const host = o.host ?? `10.0.0.${this.#spawned}`;
+    const host = o.host ?? hostOf('10.0', this.#spawned);
     const seed = this.#seed * 1000 + this.#spawned;
     const { files } = o;
-    const runtime = createMemoryRuntime({
-      network: this.network,
+    const { runtime, ports } = this.startProcess({
       host,
       seed,
       tellsStalls: this.#tellsStalls,
@@ -61,7 +65,7 @@ export class MemberCluster {
     });
     const member = await this.settle(
       Memberlist.create(
-        { nodeName: `n${this.#spawned}`, bindAddress: host, runtime, ...options },
+        { nodeName: `n${this.#spawned}`, bindAddress: host, runtime: ports, ...options },
         o.delegates ?? {},
       ),
     );
@@ -112,16 +116,41 @@ export class MemberCluster {
     return this.clock.runUntil(condition, maxMs);
   }
 
+  /** Kills all processes. */
+  crash(): void {
+    for (const runtime of this.#runtimes) runtime.crash();
+  }
+
   /** Closes all members. */
   async close(): Promise<void> {
     for (const { member } of this.nodes) await this.settle(member.close());
   }
+
+  /** @returns the process, and the ports that its member gets */
+  protected startProcess(o: Omit<Parameters<typeof createMemoryRuntime>[0], 'network'>): {
+    runtime: MemoryRuntime;
+    ports: RuntimeOptions;
+  } {
+    const runtime = createMemoryRuntime({ network: this.network, ...o });
+    this.#runtimes.push(runtime);
+    return { runtime, ports: this.portsOf(runtime) };
+  }
+
+  /** Override it to meter or hinder each process. */
+  protected portsOf(runtime: MemoryRuntime): RuntimeOptions {
+    return runtime;
+  }
+}
+
+/** The address with this number in a subnet of 16 bits. */
+export function hostOf(subnet: string, number: number): string {
+  return `${subnet}.${number >> 8}.${number & 255}`;
 }
 
 /** Shared, because the test runner tracks each new promise, and a turn follows every simulated event. */
 const RESOLVED = Promise.resolve();
 
 /** Lets pending promise callbacks run. */
-async function turn(): Promise<void> {
+export async function turn(): Promise<void> {
   for (let i = 0; i < 10; i += 1) await RESOLVED;
 }

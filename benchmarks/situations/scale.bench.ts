@@ -21,12 +21,12 @@ const MAX_WAITS = 12;
 
 /** Random members write new keys. @returns the keys */
 async function write(cluster: ZonedCluster, perSecond: number, seconds: number): Promise<string[]> {
-  const { clock, nodes, random } = cluster;
+  const { clock, members, random } = cluster;
   const keys: string[] = [];
   while (keys.length < perSecond * seconds) {
     const key = `key-${clock.now()}`;
     const value = Uint8Array.from({ length: VALUE_BYTES }, () => randomBelow(random, 256));
-    tableOf(nodes[randomBelow(random, nodes.length)] as TableNode).set(key, value);
+    tableOf(members[randomBelow(random, members.length)] as TableNode).set(key, value);
     keys.push(key);
     await cluster.pass(1_000 / perSecond);
   }
@@ -45,8 +45,8 @@ async function writes(
   });
   await cluster.pass(3_000);
   const hasAll = (node: TableNode): boolean => keys.every((key) => tableOf(node).has(key));
-  check(cluster.nodes.every(hasAll), 'every write at every member');
-  const [count, size] = [perSecond * seconds, cluster.nodes.length];
+  check(cluster.members.every(hasAll), 'every write at every member');
+  const [count, size] = [perSecond * seconds, cluster.members.length];
   return {
     bytes: bytes / count / size,
     sends: sends / count / size,
@@ -62,7 +62,7 @@ async function untilQuiet(cluster: ZonedCluster): Promise<void> {
       membership.queuedBroadcasts + membership.queuedUserBroadcasts + tables.queued.cluster > 0
     );
   };
-  for (let waits = 0; waits === 0 || cluster.nodes.some(isGossiping); waits += 1) {
+  for (let waits = 0; waits === 0 || cluster.members.some(isGossiping); waits += 1) {
     check(waits < MAX_WAITS, 'an end of the gossip about the start');
     await cluster.pass(SETTLE_MS);
   }
@@ -74,11 +74,11 @@ async function idle(cluster: ZonedCluster): Promise<Traffic> {
 
 const PARTS: Readonly<Record<string, (cluster: ZonedCluster) => Promise<Figures>>> = {
   idle: async (cluster) => {
-    return { bytes: (await idle(cluster)).bytes / IDLE_SECONDS / cluster.nodes.length };
+    return { bytes: (await idle(cluster)).bytes / IDLE_SECONDS / cluster.members.length };
   },
   limiter: async (cluster) => {
     const without = await idle(cluster);
-    const limiters = cluster.nodes.map(({ network }) =>
+    const limiters = cluster.members.map(({ network }) =>
       rateLimiter(network as Network, { name: 'api', windowMs: 86_400_000 }),
     );
     await cluster.pass(SETTLE_MS);

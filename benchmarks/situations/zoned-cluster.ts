@@ -1,7 +1,9 @@
-import { turn } from '../../sim/clusters/settle.ts';
 import { TableCluster } from '../../sim/tables/cluster.ts';
+import type { RuntimeOptions } from '../../src/memberlist/index.ts';
 import type { Transport } from '../../src/runtime/index.ts';
+import type { MemoryRuntime } from '../../src/simulator/index.ts';
 import { countedTransport } from '../../testkit/counted-transport.ts';
+import { hostOf, turn } from '../../testkit/memberlists.ts';
 
 /* Encrypted members in three zones, in virtual time, and what they send. */
 
@@ -25,19 +27,15 @@ export class ZonedCluster extends TableCluster {
   static async start(size: number): Promise<ZonedCluster> {
     const cluster = new ZonedCluster({ seed: 1, links: { latencyMs: 0.5 } });
     for (let at = 0; at < size; at += 1) {
-      await cluster.spawn({ tags: { zone: `z${at % ZONES}` }, encryption: { keys: [KEY] } });
+      await cluster.add({ tags: { zone: `z${at % ZONES}` }, encryption: { keys: [KEY] } });
     }
     return cluster;
   }
 
-  override next(): ReturnType<TableCluster['next']> {
-    const { host, runtime, ports } = super.next();
+  protected override portsOf(runtime: MemoryRuntime): RuntimeOptions {
+    const host = hostOf('10.1', this.members.length + 1);
     this.#zones.set(host, this.#zones.size % ZONES);
-    return {
-      host,
-      runtime,
-      ports: { ...ports, transport: this.#counted(host, runtime.transport) },
-    };
+    return { ...runtime, transport: this.#counted(host, runtime.transport) };
   }
 
   /** Lets time pass, and promises settle. */

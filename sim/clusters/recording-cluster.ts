@@ -1,11 +1,10 @@
 import type { MemberlistOptions, RuntimeOptions } from '../../src/memberlist/index.ts';
-import { Memberlist } from '../../src/cluster/index.ts';
-import { SeededRandom } from '../../src/runtime/index.ts';
-import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
-import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
+import type { Memberlist } from '../../src/cluster/index.ts';
+import type { MemoryRuntime } from '../../src/simulator/index.ts';
+import type { MemberNode } from '../../testkit/memberlists.ts';
+import { hostOf, MemberCluster } from '../../testkit/memberlists.ts';
 import type { OnProgress } from '../framework/progress.ts';
 import { ignoreProgress } from '../framework/progress.ts';
-import { settle } from './settle.ts';
 
 /**
  * A cluster of plain memberlists in virtual time, with a log of all membership events. The log identifies members by index
@@ -32,71 +31,37 @@ export interface ClusterEvent {
   readonly subject: number;
 }
 
-/** One process with a member in it. */
-export interface MemberNode {
-  readonly member: Memberlist;
-  readonly runtime: MemoryRuntime;
-  readonly host: string;
-}
-
 /** Options of a cluster. */
 export interface RecordingClusterOptions {
   /** The random seed. */
   readonly seed: number;
   /** Options of every member. */
   readonly config?: MemberlistOptions;
-  readonly links?: Partial<LinkSettings>;
-  /** Overrides the ports that a member receives. */
+  /** Overrides the ports of the member that starts in a new place. */
   readonly portsOf?: (runtime: MemoryRuntime, place: number) => RuntimeOptions;
 }
 
-/** A simulated network and the members on it. */
-export class RecordingCluster {
-  readonly clock: VirtualClock = new VirtualClock();
-  readonly network: MemoryNetwork;
-  readonly nodes: MemberNode[] = [];
+/** A cluster that logs what its members report. */
+export class RecordingCluster extends MemberCluster {
   /** The events of all members, in time order. */
   readonly events: ClusterEvent[] = [];
   readonly #options: RecordingClusterOptions;
   readonly #placeOf = new Map<string, number>();
-  #lives = 0;
 
   constructor(options: RecordingClusterOptions) {
+    super({ seed: options.seed });
     this.#options = options;
-    this.network = new MemoryNetwork({
-      clock: this.clock,
-      random: new SeededRandom(options.seed * 3 + 2),
-      ...options.links,
-    });
   }
 
-  /**
-   * Starts a member in the next place, or replaces one that is gone.
-   *
-   * @param o - `host` and `config` override the usual ones of the place
-   */
-  async start(
-    o: {
-      readonly place?: number;
-      readonly host?: string;
-      readonly config?: MemberlistOptions;
-    } = {},
-  ): Promise<MemberNode> {
-    const place = o.place ?? this.nodes.length;
-    const host = o.host ?? hostOfPlace(place);
+  /** Starts a member in the next place, or in that of one that is gone. */
+  async start(place: number = this.nodes.length): Promise<MemberNode> {
     const nodeName = nameOfPlace(place);
-    this.#lives += 1;
+    const host = hostOf('10.0', place + 1);
     this.#placeOf.set(nodeName, place);
-    const seed = this.#options.seed * 1_000_003 + this.#lives;
-    const runtime = createMemoryRuntime({ network: this.network, host, seed });
-    const ports = this.#options.portsOf?.(runtime, place) ?? runtime;
-    const base = { nodeName, bindAddress: host, runtime: ports };
-    const member = await this.settle(
-      Memberlist.create({ ...base, ...this.#options.config, ...o.config }),
-    );
-    const node = { member, runtime, host };
+    const node = await this.spawn({ nodeName, ...this.#options.config }, { host });
+    this.nodes.pop();
     this.nodes[place] = node;
-    this.#record(member, place);
+    this.#record(node.member, place);
     return node;
   }
 
@@ -113,9 +78,8 @@ export class RecordingCluster {
       throw new Error(`a cluster of ${count} did not form within ${WHOLE_WITHIN_MS / 1_000} s`);
   }
 
-  /** Advances time until the promise settles. */
-  async settle<T>(promise: Promise<T>): Promise<T> {
-    return settle(this.clock, promise);
+  protected override portsOf(runtime: MemoryRuntime): RuntimeOptions {
+    return this.#options.portsOf?.(runtime, this.nodes.length) ?? runtime;
   }
 
   #record(member: Memberlist, observer: number): void {
@@ -132,10 +96,4 @@ export class RecordingCluster {
 /** Name of the member in a place. */
 export function nameOfPlace(place: number): string {
   return `n${place}`;
-}
-
-/** Address of the host in a place. */
-export function hostOfPlace(place: number): string {
-  const at = place + 1;
-  return `10.${(at >> 16) & 255}.${(at >> 8) & 255}.${at & 255}`;
 }

@@ -1,10 +1,14 @@
+import type { RuntimeOptions } from '../../src/memberlist/index.ts';
 import type { Network, NetworkDBOptions, Table } from '../../src/networkdb/index.ts';
-import { NetworkDB } from '../../src/networkdb/index.ts';
-import type { MemoryRuntime } from '../../src/simulator/index.ts';
+import { SeededRandom } from '../../src/runtime/index.ts';
+import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
+import type { ClusterNode } from '../../testkit/cluster.ts';
+import { DbCluster } from '../../testkit/cluster.ts';
 import type { OnProgress } from '../framework/progress.ts';
 import { stage, ignoreProgress } from '../framework/progress.ts';
-import type { HostsOptions } from './hosts.ts';
-import { Hosts, joinAll } from './hosts.ts';
+import { joinAll } from './join-all.ts';
+import type { PacketReaderOptions } from './packets.ts';
+import { TrafficMeter } from './traffic.ts';
 
 /** Complete NetworkDB nodes on one network, in virtual time. */
 
@@ -13,11 +17,8 @@ export const NETWORK = 'k3x9q0v7m2p8r4t6w1z5y8b0c';
 export const TABLE = 'endpoint_table';
 
 /** One simulated process with a NetworkDB in it. */
-export interface TableNode {
+export interface TableNode extends ClusterNode {
   readonly name: string;
-  readonly host: string;
-  readonly db: NetworkDB;
-  readonly runtime: MemoryRuntime;
   /** While it is on the network. */
   network: Network | null;
   /** Set once it has joined the network. */
@@ -25,48 +26,68 @@ export interface TableNode {
 }
 
 /** Options of a cluster. */
-export interface TableClusterOptions extends HostsOptions {
-  readonly nodes: number;
-  readonly config?: NetworkDBOptions;
+export interface TableClusterOptions {
+  /** The random seed, any integer. */
+  readonly seed: number;
+  readonly links?: Partial<LinkSettings>;
+  /** Turns on traffic metering, and says how to decode the packets. */
+  readonly metered?: PacketReaderOptions;
 }
 
-/** A cluster of NetworkDB nodes. */
-export class TableCluster extends Hosts {
-  readonly nodes: TableNode[] = [];
+/** A cluster for experiments. It can be large, reports its progress, and meters its traffic. */
+export class TableCluster extends DbCluster {
+  readonly members: TableNode[] = [];
+  /** The experiment's own generator, separate from those of nodes and links. */
+  readonly random: SeededRandom;
+  /** Null if metering is off. */
+  readonly meter: TrafficMeter | null;
+  readonly #seed: number;
+
+  constructor({ seed, links, metered }: TableClusterOptions) {
+    super({ seed: seed * 3 + 2, ...links });
+    this.#seed = seed;
+    this.random = new SeededRandom(seed * 3 + 1);
+    const meter = metered === undefined ? null : new TrafficMeter(metered);
+    if (meter !== null) this.network.onPacket = (_from, _to, bytes) => meter.packet(bytes);
+    this.meter = meter;
+  }
 
   /** Starts a converged cluster. No node is on a network yet. */
   static async form(
-    { nodes, config = {}, ...made }: TableClusterOptions,
+    {
+      nodes,
+      config = {},
+      ...made
+    }: TableClusterOptions & { readonly nodes: number; readonly config?: NetworkDBOptions },
     onProgress: OnProgress = ignoreProgress,
   ): Promise<TableCluster> {
     const cluster = new TableCluster(made);
-    for (let i = 0; i < nodes; i += 1) await cluster.spawn(config);
+    for (let i = 0; i < nodes; i += 1) await cluster.add(config);
     await cluster.joinAll(onProgress);
     return cluster;
   }
 
   /** Starts another node, without joining it to the cluster. */
-  async spawn(config: NetworkDBOptions = {}): Promise<TableNode> {
-    const { host, runtime, ports } = this.next();
-    const name = `node${this.nodes.length}`;
-    const options = { nodeName: name, bindAddress: host, ...config, runtime: ports };
-    const db = await this.settle(NetworkDB.create(options));
-    const node: TableNode = { name, host, db, runtime, network: null, table: null };
-    this.nodes.push(node);
+  async add(config: NetworkDBOptions = {}): Promise<TableNode> {
+    const name = `node${this.members.length}`;
+    const seed = this.#seed * 1_000_003 + this.members.length + 1;
+    const started = await this.spawnDb({ nodeName: name, ...config }, undefined, { seed });
+    const node: TableNode = { ...started, name, network: null, table: null };
+    this.members.push(node);
     return node;
   }
 
   /** Joins all nodes through the first, and waits until all see each other. */
   async joinAll(onProgress: OnProgress = ignoreProgress): Promise<void> {
-    const joiners = this.nodes.map(({ host, db }) => {
+    const joiners = this.members.map(({ host, db }) => {
       return { host, join: async (targets: readonly string[]) => db.join(targets) };
     });
     const meeting = stage(onProgress, 0.5, 1);
     await joinAll(this, joiners, stage(onProgress, 0, 0.5));
-    const isWhole = untilAll(this.nodes, ({ db }) => db.members().length === this.nodes.length);
-    this.mustReach(`a cluster of ${this.nodes.length} members`, isWhole, 300_000, 100, () => {
+    const isWhole = untilAll(this.members, ({ db }) => db.members().length === this.members.length);
+    this.mustReach(`a cluster of ${this.members.length} members`, isWhole, 300_000, 100, () => {
       meeting(
-        () => this.#share(this.nodes, ({ db }) => db.members().length),
+        () => this.#share(this.members, ({ db }) => db.members().length),
         'discovering members',
       );
     });
@@ -74,7 +95,7 @@ export class TableCluster extends Hosts {
 
   /** Nodes join the network at one moment; waits until all of them see exactly these. */
   async joinNetwork(
-    nodes: readonly TableNode[] = this.nodes,
+    nodes: readonly TableNode[] = this.members,
     onProgress: OnProgress = ignoreProgress,
   ): Promise<void> {
     for (const node of nodes) await this.enter(node);
@@ -93,6 +114,33 @@ export class TableCluster extends Hosts {
     node.network = network;
     node.table = network.table(TABLE);
     return node.table;
+  }
+
+  /**
+   * Runs until the condition holds.
+   *
+   * @param stepMs - polling interval
+   * @param look - called after each failed poll
+   * @throws Error when it does not within `maxMs`
+   */
+  mustReach(
+    what: string,
+    condition: () => boolean,
+    maxMs: number,
+    stepMs = 10,
+    look: () => void = () => undefined,
+  ): void {
+    const end = this.clock.now() + maxMs;
+    while (!condition()) {
+      look();
+      if (this.clock.now() >= end)
+        throw new Error(`timed out after ${maxMs} ms waiting for ${what}`);
+      this.clock.runFor(stepMs);
+    }
+  }
+
+  protected override portsOf(runtime: MemoryRuntime): RuntimeOptions {
+    return { ...runtime, transport: this.meter?.metered(runtime.transport) ?? runtime.transport };
   }
 
   /** Share of the pairs that know each other. */

@@ -12,7 +12,7 @@ import { NETWORK, TABLE, tableOf } from './cluster.ts';
 
 /** Writes entries round-robin, then waits until all nodes have them and the queues are empty. */
 export function fill(cluster: TableCluster, entries: number, random: SeededRandom): void {
-  const { nodes } = cluster;
+  const nodes = cluster.members;
   for (let at = 0; at < entries; at += 1) {
     const { key, value } = entryOf(random);
     tableOf(nodes[at % nodes.length] as TableNode).create(key, value);

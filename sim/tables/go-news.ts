@@ -1,10 +1,9 @@
 import type { UserDelegate } from '../../src/memberlist/index.ts';
-import { Memberlist } from '../../src/cluster/index.ts';
 import { BroadcastQueue } from '../../src/memberlist/index.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 import type { OnProgress } from '../framework/progress.ts';
 import { ignoreProgress } from '../framework/progress.ts';
-import type { HostsOptions } from './hosts.ts';
-import { Hosts, joinAll } from './hosts.ts';
+import { joinAll } from './join-all.ts';
 
 /**
  * Spreads user broadcasts by memberlist's rules only. A message waits in a transmit-limited queue for the next tick,
@@ -14,14 +13,15 @@ import { Hosts, joinAll } from './hosts.ts';
  */
 
 /** Options of a {@link GoCluster}. */
-export interface GoClusterOptions extends HostsOptions {
+export interface GoClusterOptions {
+  readonly seed: number;
   readonly nodes: number;
 }
 
 const RETRANSMIT_MULT = 4;
 
 /** A cluster of members that spread messages by Go's rules. */
-export class GoCluster extends Hosts {
+export class GoCluster extends MemberCluster {
   readonly #members: GoMember[] = [];
   /** Messages still queued, over all members. */
   #waiting = 0;
@@ -74,10 +74,9 @@ export class GoCluster extends Hosts {
   }
 
   async #spawn(): Promise<void> {
-    const { host, ports } = this.next();
     const heard = { message: -1, at: 0 };
     const queue = new BroadcastQueue({
-      nodeCount: () => member.memberCount,
+      nodeCount: (): number => member.memberCount,
       retransmitMult: RETRANSMIT_MULT,
     });
     const hear = (payload: Uint8Array): void => {
@@ -96,19 +95,14 @@ export class GoCluster extends Hosts {
         freshOnly ? [] : queue.getBroadcasts(overheadBytes, limitBytes),
       onUserMessage: hear,
     };
-    const member = await this.settle(
-      Memberlist.create(
-        {
-          nodeName: `node${this.#members.length}`,
-          bindAddress: host,
-          wire: 'memberlist',
-          probe: { intervalMs: false },
-          pushPull: { intervalMs: false },
-          rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false },
-          runtime: ports,
-        },
-        { user },
-      ),
+    const { member, host } = await this.spawn(
+      {
+        wire: 'memberlist',
+        probe: { intervalMs: false },
+        pushPull: { intervalMs: false },
+        rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false },
+      },
+      { delegates: { user } },
     );
     const join = async (targets: readonly string[]): Promise<number> => member.join(targets);
     this.#members.push({

@@ -1,5 +1,5 @@
 import type { WireName } from '../../../src/codec/index.ts';
-import { randomBelow, randomFraction } from '../../../src/runtime/index.ts';
+import { randomBelow, randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import type { TableNode } from '../../tables/cluster.ts';
 import { TableCluster, tableOf } from '../../tables/cluster.ts';
 import { GoCluster } from '../../tables/go-news.ts';
@@ -58,6 +58,7 @@ async function playGo(input: DeliveryInput, onProgress: OnProgress): Promise<Del
   cluster.clock.runFor(SETTLE_MS);
   cluster.network.setLinks(losing(lossPercent / 100));
   const copies = new CopyCount(nodes);
+  const random = new SeededRandom(seed * 3 + 1);
   let message = 0;
   // This cluster sends no other packets.
   cluster.network.onPacket = ({ host }) => {
@@ -67,9 +68,9 @@ async function playGo(input: DeliveryInput, onProgress: OnProgress): Promise<Del
   for (; message < events; message += 1) {
     telling(message / events, `event ${message + 1} of ${events}`);
     // Gossip ticks have fixed phases, so start each event at a random offset.
-    cluster.clock.runFor(randomFraction(cluster.random) * TICK_MS);
+    cluster.clock.runFor(randomFraction(random) * TICK_MS);
     copies.open(String(message));
-    const heardMs = cluster.tell(randomBelow(cluster.random, nodes), message);
+    const heardMs = cluster.tell(randomBelow(random, nodes), message);
     if (heardMs.every((ms) => ms !== null)) allMs.push(Math.max(...heardMs));
   }
   telling(1, 'done');
@@ -84,7 +85,7 @@ async function playTables(input: DeliveryInput, onProgress: OnProgress): Promise
   const formedAt = nodes / (nodes + events / 4);
   const made = { nodes, seed, config: { wire } };
   const cluster = await TableCluster.form(made, stage(onProgress, 0, 0.3 * formedAt));
-  await cluster.joinNetwork(cluster.nodes, stage(onProgress, 0.3 * formedAt, formedAt));
+  await cluster.joinNetwork(cluster.members, stage(onProgress, 0.3 * formedAt, formedAt));
   const telling = stage(onProgress, formedAt, 1);
   cluster.clock.runFor(SETTLE_MS);
   cluster.network.setLinks(losing(lossPercent / 100));
@@ -101,7 +102,7 @@ async function playTables(input: DeliveryInput, onProgress: OnProgress): Promise
   for (let event = 0; event < events; event += 1) {
     telling(event / events, `event ${event + 1} of ${events}`);
     cluster.clock.runFor(PAUSE_MS + randomFraction(cluster.random) * TICK_MS);
-    const origin = cluster.nodes[randomBelow(cluster.random, nodes)] as TableNode;
+    const origin = cluster.members[randomBelow(cluster.random, nodes)] as TableNode;
     const ms = spread(cluster, origin, `k${event % KEYS}`, event, copies);
     if (ms !== null) allMs.push(ms);
   }
@@ -126,7 +127,7 @@ function spread(
   tableOf(origin).set(key, value);
   const time = tableOf(origin).get(key, { detail: true })?.time ?? Infinity;
   copies.open(`${key}@${time}`);
-  let behind = cluster.nodes;
+  let behind = cluster.members;
   while (cluster.clock.now() - startedAt < LIMIT_MS) {
     cluster.clock.runFor(1);
     behind = behind.filter((node) => {

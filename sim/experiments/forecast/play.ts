@@ -131,7 +131,7 @@ async function formed(
       metered: { wire, keys: encryption.keys, label: config.label ?? '' },
     };
     const cluster = await TableCluster.form(made, stage(onProgress, 0, 0.3));
-    await cluster.joinNetwork(cluster.nodes, stage(onProgress, 0.3, 1));
+    await cluster.joinNetwork(cluster.members, stage(onProgress, 0.3, 1));
     fill(cluster, entries, random);
     return cluster;
   } catch (error) {
@@ -179,9 +179,9 @@ function runWrites(
       cluster.clock.runFor(Math.max(0, Math.min(nextAt, end) - cluster.clock.now()));
     while (nextAt < end && cluster.clock.now() >= nextAt) {
       const { key, value } = entryOf(random);
-      const writer = cluster.nodes[randomBelow(random, cluster.nodes.length)] as TableNode;
+      const writer = cluster.members[randomBelow(random, cluster.members.length)] as TableNode;
       tableOf(writer).create(key, value);
-      open.push({ key, at: cluster.clock.now(), behind: cluster.nodes });
+      open.push({ key, at: cluster.clock.now(), behind: cluster.members });
       nextAt += pauseMs;
     }
     cluster.clock.runFor(Math.min(1, end - cluster.clock.now()));
@@ -213,7 +213,7 @@ class Deaths {
   constructor(cluster: TableCluster) {
     this.#cluster = cluster;
     loseHosts(cluster.network, this.#lostHosts);
-    for (const { db } of cluster.nodes) {
+    for (const { db } of cluster.members) {
       db.on('fail', ({ name }) => {
         this.#heard(name);
       });
@@ -263,7 +263,7 @@ function crashSome(
     onProgress(1, 'crashes skipped: probing is off');
     return found;
   }
-  const running = [...cluster.nodes];
+  const running = [...cluster.members];
   for (let i = 0; i < CRASHES && running.length > 2; i += 1) {
     onProgress(i / CRASHES, `crash ${i + 1} of ${CRASHES}`);
     const [victim] = running.splice(randomBelow(cluster.random, running.length), 1) as [TableNode];

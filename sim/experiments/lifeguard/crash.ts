@@ -63,7 +63,7 @@ export async function playCrash(
       throw new Error(`not every member detected the crash of ${name}`);
     fullMs.push(cluster.clock.now() - diedAt);
     loseHosts(cluster.network, new Set());
-    const { member } = await cluster.start({ place });
+    const { member } = await cluster.start(place);
     await cluster.settle(member.join([seedHost]));
     const isWhole = (): boolean => cluster.nodes.every((n) => n.member.memberCount === nodes);
     if (!cluster.clock.runUntil(isWhole, MAX_MS)) throw new Error(`${name} did not rejoin`);

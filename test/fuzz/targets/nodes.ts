@@ -4,17 +4,16 @@ import {
   encodeStreamMessage,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
-import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
-import { NetworkDB } from '../../../src/networkdb/index.ts';
+import type { MemberlistOptions, RuntimeOptions } from '../../../src/memberlist/index.ts';
 import type {
   Address,
   Logger,
   StreamConnection,
   TransportHandlers,
 } from '../../../src/runtime/index.ts';
-import { GossipError, SeededRandom } from '../../../src/runtime/index.ts';
+import { GossipError } from '../../../src/runtime/index.ts';
 import type { MemoryRuntime } from '../../../src/simulator/index.ts';
-import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
 import {
   joined,
   PACKET_MESSAGES,
@@ -35,39 +34,28 @@ import { wireOf } from '../wires.ts';
 const PEER: Address = { host: '10.9.9.9', port: 7946 };
 /** Small caps, so that they are reached. */
 const LIMITS = { maxMembers: 64, maxEntries: 256, maxNetworks: 16, maxNodes: 64 };
-const OPTIONS: MemberlistOptions = { nodeName: 'n1', bindAddress: '10.0.0.1', profile: 'local' };
+const HOST = '10.0.0.1';
+const OPTIONS: MemberlistOptions = { nodeName: 'n1', profile: 'local' };
 
 /** The node that receives the inputs. */
-class Victim {
-  readonly #clock = new VirtualClock();
-  readonly #network = new MemoryNetwork({ clock: this.#clock, random: new SeededRandom(5) });
-  readonly #runtime: MemoryRuntime;
+class Victim extends DbCluster {
   #handlers: TransportHandlers | null = null;
-  #db: NetworkDB | null = null;
   #failure: TypeError | null = null;
 
-  constructor() {
-    const runtime = createMemoryRuntime({ network: this.#network, host: '10.0.0.1', seed: 3 });
-    this.#runtime = { ...runtime, logger: this.#logger() };
+  async start(): Promise<void> {
+    const { db } = await this.spawnDb({ ...OPTIONS, limits: LIMITS }, HOST);
+    db.joinNetwork('prod').catch(() => undefined);
+    db.on('warning', () => undefined);
+  }
+
+  protected override portsOf(runtime: MemoryRuntime): RuntimeOptions {
     const { transport } = runtime;
     const listen = transport.listen.bind(transport);
     transport.listen = (options, handlers, done) => {
       this.#handlers = handlers;
       listen(options, handlers, done);
     };
-  }
-
-  async start(): Promise<void> {
-    const started = NetworkDB.create({ ...OPTIONS, limits: LIMITS, runtime: this.#runtime });
-    await this.#settle(started);
-    this.#db = await started;
-    this.#db.joinNetwork('prod').catch(() => undefined);
-    this.#db.on('warning', () => undefined);
-  }
-
-  async stop(): Promise<void> {
-    const stopped = this.#db?.close() ?? Promise.resolve();
-    await this.#settle(stopped);
+    return { ...runtime, logger: this.#logger() };
   }
 
   packet(bytes: Uint8Array): void {
@@ -85,7 +73,7 @@ class Victim {
 
   /** Advances the clock, so that tickers, timeouts and sliced work run. */
   rest(): void {
-    this.#clock.runFor(50);
+    this.clock.runFor(50);
   }
 
   #afterwards(): void {
@@ -106,19 +94,6 @@ class Victim {
         this.#failure = new TypeError(`${message}: ${error.stack ?? error.message}`);
       },
     };
-  }
-
-  async #settle(promise: Promise<unknown>): Promise<void> {
-    const wait = { isOver: false };
-    const mark = (): void => {
-      wait.isOver = true;
-    };
-    promise.then(mark, mark);
-    for (let turn = 0; turn < 100_000; turn += 1) {
-      await Promise.resolve();
-      if (wait.isOver) return;
-      if (turn % 20 === 19) this.#clock.runNext();
-    }
   }
 }
 
@@ -143,7 +118,7 @@ function victimTarget(
     rest: () => {
       victim.rest();
     },
-    finish: async () => victim.stop(),
+    finish: async () => victim.close(),
   };
 }
 

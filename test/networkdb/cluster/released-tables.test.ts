@@ -1,9 +1,9 @@
 // Expiry, stamps, numbered syncs and the tables file beside the real code of the last release.
 import assert from 'node:assert/strict';
 
-import type { Network, NetworkDBOptions } from '../../../src/networkdb/index.ts';
+import type { Network } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
-import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
@@ -11,32 +11,23 @@ import { slow } from '../../support/slow.ts';
 
 const LASTING = { lifetime: 'network' } as const;
 
-/** Starts members of any release in one simulated network. Each joins the first. */
-class Mixed extends DbCluster {
-  readonly started: NetworkDB[] = [];
+/** Starts a member of any release, which joins the first. */
+async function add(cluster: DbCluster, release: typeof NetworkDB): Promise<NetworkDB> {
+  const { db } = await cluster.spawnDb({}, undefined, { release });
+  if (cluster.dbs.length > 1) await cluster.settle(db.join([cluster.dbs[0]!.host]));
+  return db;
+}
 
-  async add(Class: typeof NetworkDB, options: NetworkDBOptions = {}, files = new MemoryFiles()) {
-    const seed = this.started.length + 1;
-    const host = `10.2.0.${seed}`;
-    const runtime = createMemoryRuntime({ network: this.network, host, seed, files });
-    const config = { nodeName: `n${seed}`, bindAddress: host, runtime, ...options };
-    const db = await this.settle(Class.create(config));
-    this.started.push(db);
-    if (seed > 1 && options.tables === undefined) await this.settle(db.join(['10.2.0.1']));
-    return db;
-  }
+function join(cluster: DbCluster, db: NetworkDB): Promise<Network> {
+  return cluster.settle(db.joinNetwork('prod'));
+}
 
-  async join(db: NetworkDB): Promise<Network> {
-    return this.settle(db.joinNetwork('prod'));
-  }
-
-  total(counter: string): number {
-    return this.started.reduce((sum, db) => sum + (db.stats().tables.counters[counter] ?? 0), 0);
-  }
+function total({ dbs }: DbCluster, counter: string): number {
+  return dbs.reduce((sum, { db }) => sum + (db.stats().tables.counters[counter] ?? 0), 0);
 }
 
 slow('the last release holds expiring tables without repair', needs(LAST_RELEASE), async () => {
-  const [cluster, old] = [new Mixed(), await loadRelease(LAST_RELEASE)];
+  const [cluster, old] = [new DbCluster(), await loadRelease(LAST_RELEASE)];
   const networks: Network[] = [];
   const write = (key: string): void => {
     for (const lifetime of ['owner', 'network'] as const)
@@ -44,16 +35,16 @@ slow('the last release holds expiring tables without repair', needs(LAST_RELEASE
     networks[0]!.table('plain', utf8()).set(key, 'v');
   };
   for (const Class of [NetworkDB, old.NetworkDB, NetworkDB, old.NetworkDB]) {
-    networks.push(await cluster.join(await cluster.add(Class)));
+    networks.push(await join(cluster, await add(cluster, Class)));
     write(`after-${networks.length}`);
   }
   await cluster.settle(networks[0]!.flush());
   cluster.runFor(10_000);
-  const begun = cluster.total('tables.comparisons.begun');
+  const begun = total(cluster, 'tables.comparisons.begun');
   cluster.runFor(60_000);
-  assert.equal(cluster.total('tables.comparisons.begun'), begun);
-  assert.equal(cluster.total('tables.dropped.name'), 0);
-  const held = cluster.started.map((db) => db.stats().tables.entries);
+  assert.equal(total(cluster, 'tables.comparisons.begun'), begun);
+  assert.equal(total(cluster, 'tables.dropped.name'), 0);
+  const held = cluster.dbs.map(({ db }) => db.stats().tables.entries);
   assert.deepEqual(held, [12, 12, 12, 12]);
 });
 
@@ -66,10 +57,10 @@ slow(
       [old, NetworkDB],
       [NetworkDB, old],
     ] as const) {
-      const cluster = new Mixed();
-      const table = (await cluster.join(await cluster.add(Holder))).table('t', utf8());
+      const cluster = new DbCluster();
+      const table = (await join(cluster, await add(cluster, Holder))).table('t', utf8());
       for (let at = 0; at < 3_000; at += 1) table.set(`k${at}`, 'x'.repeat(200));
-      const joiner = await cluster.add(Joiner);
+      const joiner = await add(cluster, Joiner);
       const startedAt = cluster.clock.now();
       const sizes = ['empty', 'prod'].map(async (name) => {
         return (await joiner.joinNetwork(name)).table('t').size;
@@ -84,11 +75,11 @@ slow(
   'the last release and today replace the lasting writes that they have seen',
   needs(LAST_RELEASE),
   async () => {
-    const cluster = new Mixed();
-    const ours = (await cluster.join(await cluster.add(NetworkDB))).table('t', utf8(), LASTING);
+    const cluster = new DbCluster();
+    const ours = (await join(cluster, await add(cluster, NetworkDB))).table('t', utf8(), LASTING);
     ours.set('k', 'blind');
-    const old = await cluster.add((await loadRelease(LAST_RELEASE)).NetworkDB);
-    const theirs = (await cluster.join(old)).table('t', utf8(), LASTING);
+    const old = await add(cluster, (await loadRelease(LAST_RELEASE)).NetworkDB);
+    const theirs = (await join(cluster, old)).table('t', utf8(), LASTING);
     assert.equal(theirs.get('k'), 'blind');
     for (const [round, writer] of [theirs, ours, theirs, ours].entries()) {
       cluster.runFor(60_000);
@@ -103,11 +94,12 @@ slow(
   'a tables file of several pieces passes between the last release and today',
   needs(LAST_RELEASE),
   async () => {
-    const [cluster, files] = [new Mixed(), new MemoryFiles()];
+    const [cluster, files] = [new DbCluster(), new MemoryFiles()];
     const old = (await loadRelease(LAST_RELEASE)).NetworkDB;
     for (const [round, Class] of [old, NetworkDB, old, NetworkDB].entries()) {
-      const db = await cluster.add(Class, { tables: { file: '/tables' } }, files);
-      const network = await cluster.join(db);
+      const options = { tables: { file: '/tables' } };
+      const { db } = await cluster.spawnDb(options, undefined, { files, release: Class });
+      const network = await join(cluster, db);
       const plain = network.table('a', utf8(), LASTING);
       for (const table of [plain, network.table('b', utf8(), { ...LASTING, ttlMs: 3_600_000 })]) {
         assert.equal(table.size, round);

@@ -32,17 +32,17 @@ export async function playStarved(input: StarvedInput): Promise<StarvedOutcome> 
   const cluster = await TableCluster.form({ nodes, seed });
   await cluster.joinNetwork();
   fill(cluster, entries, new SeededRandom(seed));
-  for (const node of cluster.nodes) starveNode(cluster, node);
+  for (const node of cluster.members) starveNode(cluster, node);
   await sleep(cluster, RESTART_MS);
   const tableBytes = entries * entryBytes('node0');
-  const running = [...cluster.nodes];
+  const running = [...cluster.members];
   const joinMs: Promise<number>[] = [];
   let sentBytes = -sum(running.map(syncBytes));
   for (let restart = 0; restart < restarts; restart += 1) {
     const victim = running.shift() as TableNode;
     sentBytes += syncBytes(victim);
     victim.runtime.crash();
-    const node = await cluster.spawn({ nodeName: victim.name });
+    const node = await cluster.add({ nodeName: victim.name });
     starveNode(cluster, node);
     joinMs.push(join(cluster, node, running[restart % running.length] as TableNode));
     running.push(node);
