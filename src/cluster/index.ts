@@ -21,3 +21,5 @@ export type { MemberQueries } from './query-client.ts';
 export { QueryClient } from './query-client.ts';
 export type * from './queries/lines.ts';
 export { SeedFollower } from './seed-follower.ts';
+export type { BlockerOf, BootstrapBlocker } from './join/blockers.ts';
+export type { ReadinessEvidence } from './join/readiness-evidence.ts';

@@ -9,7 +9,6 @@ import type {
   MemberSender,
   News,
   Pings,
-  ReadinessEvidence,
   RecordWatcher,
   Suspicions,
   WarningCode,
@@ -24,6 +23,8 @@ import {
   untilGossiped,
 } from '../memberlist/index.ts';
 import { bootstrapBlockers } from './join/bootstrap-blockers.ts';
+import type { ReadinessEvidence } from './join/readiness-evidence.ts';
+import { isDelisted, listsOnlyUs } from './join/seed-blockers.ts';
 import type { ListOrigin } from './join/seed-source.ts';
 import type { OpenState } from './open-state.ts';
 import type { MemberQueries } from './query-client.ts';
@@ -54,7 +55,7 @@ export class MemberInternals {
     this.queries = QueryClient.of(parts);
     this.readiness = {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
-      isDelisted: ({ host }) => parts.seeds.isDelisted(host),
+      isDelisted: ({ host }) => isDelisted(parts, host),
       seedHosts: () => new Set(parts.seeds.hosts().map(({ host }) => host)),
       checkPort: (member, timeoutMs, done) =>
         void parts.pinger.streamPing(member, timeoutMs, (outcome, error) =>
@@ -65,7 +66,7 @@ export class MemberInternals {
       enterNetwork: (network) => parts.networkMarkers.enter(network),
       leaveNetwork: (network) => parts.networkMarkers.leave(network),
       afterMarkerReads: (done) => parts.networkMarkers.afterReads(done),
-      isOnlySeed: () => parts.seeds.listsOnlyUs(),
+      isOnlySeed: () => listsOnlyUs(parts),
       searchedMs: () => parts.seeds.searchedMs,
       askSeedsAgain: () => parts.rejoin.askAgain(),
       keepAskingClosedPorts: () => parts.rejoin.joinRetry.doubtClosedPorts(),

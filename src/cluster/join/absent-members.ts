@@ -5,7 +5,7 @@ import type { Member, MemberRecord, Peer, Pinger, Uses } from '../../memberlist/
 import { isMember } from '../../memberlist/index.ts';
 import type { LostMembers } from './lost-members.ts';
 import type { SeedHost } from './seed-survey.ts';
-import { isOwnHost } from './seed-survey.ts';
+import { isOwnHost } from './own-host.ts';
 
 type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | 'table'> & {
   readonly seeds: { hosts(): Address[]; unansweredHosts(): string[] };

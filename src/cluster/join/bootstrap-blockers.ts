@@ -1,12 +1,14 @@
 import type { Address } from '../../runtime/index.ts';
-import { formatAddress } from '../../runtime/index.ts';
-import type { BootstrapBlocker, Joining, KnownHosts, Uses } from '../../memberlist/index.ts';
+import type { Uses } from '../../memberlist/index.ts';
+import type { BootstrapBlocker, LocalSuspect } from './blockers.ts';
+import { rejectingLocalProcess, silentLocalProcess } from './blockers.ts';
 import type { LocalProcesses } from './local-processes.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
+import type { Joining, KnownHosts } from './readiness-evidence.ts';
 import type { Rejoin } from './rejoin.ts';
 import { emptyLocalPorts } from './same-host.ts';
+import { hidesHosts, seedBlockers } from './seed-blockers.ts';
 import type { SeedSurvey } from './seed-survey.ts';
-import { OWN_PORTS, rejectedBy } from './seed-survey.ts';
 
 /*
  * Collects the answers that this node lacks before it may start a network: those of its seeds, and those of the other
@@ -14,7 +16,7 @@ import { OWN_PORTS, rejectedBy } from './seed-survey.ts';
  * stranger) is one only if it is silent and on this network. `local-processes.ts` tells the services apart.
  */
 
-type Context = Uses<'config' | 'local' | 'table'> & {
+type Context = Uses<'config' | 'local' | 'ports' | 'table'> & {
   readonly localProcesses: LocalProcesses;
   readonly networkMarkers: NetworkMarkerSockets;
   readonly rejoin: Pick<Rejoin, 'savedPeers'>;
@@ -23,7 +25,7 @@ type Context = Uses<'config' | 'local' | 'table'> & {
 
 /** See `ReadinessEvidence.bootstrapBlockers`. */
 export function bootstrapBlockers(context: Context, joining?: Joining): BootstrapBlocker[] {
-  const { localProcesses, rejoin, seeds } = context;
+  const { localProcesses, rejoin } = context;
   const { cluster, isServing, network = '' } = joining ?? {};
   const isStranger = (it: Address): boolean => localProcesses.kindOf(it, network) === 'stranger';
   const blockersAt = (addresses: readonly Address[]): BootstrapBlocker[] =>
@@ -38,7 +40,7 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
   const workers = [...emptyLocalPorts(context), ...awaited].filter((it) => !isStranger(it));
   const blockers = [
     ...blockersAt([...workers, ...strangers]),
-    ...seeds.blockers(rejoin.savedPeers().filter((it) => !isStranger(it))),
+    ...seedBlockers(context, rejoin.savedPeers().filter((it) => !isStranger(it))),
   ];
   if (cluster === undefined || localProcesses.skipsStrangers) return blockers;
   return blockers.filter((it) => isLeftOpen(it, cluster));
@@ -49,10 +51,25 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
  * has known members, and a live one says nothing about the workers beside it.
  */
 function isLeftOpen(blocker: BootstrapBlocker, { endedHosts, liveHosts }: KnownHosts): boolean {
-  const { host, isLookup, mayBeTwin, mayBeWorker, waitMs } = blocker;
-  if (host === undefined) return isLookup === true;
-  if (mayBeTwin === true || waitMs === 0 || endedHosts.has(host)) return false;
-  return mayBeWorker === true || !liveHosts.has(host);
+  const isOpen = (host: string, mayHideWorker = false): boolean =>
+    !endedHosts.has(host) && (mayHideWorker || !liveHosts.has(host));
+  switch (blocker.kind) {
+    case 'onlySelf':
+    case 'staleAnswer':
+    case 'failedLookup':
+      return hidesHosts(blocker);
+    case 'silentHost':
+      return !blocker.mayBeTwin && isOpen(blocker.host, blocker.contact === 'unasked');
+    case 'silentProcess':
+      return isOpen(blocker.host, blocker.isConfirmed);
+    case 'droppedHost':
+      return blocker.waitMs > 0 && isOpen(blocker.host);
+    case 'rejected':
+      return blocker.by === 'seed' && isOpen(blocker.host);
+    case 'closedPorts':
+    case 'outOfReach':
+      return blocker.host !== null && isOpen(blocker.host);
+  }
 }
 
 function localProcessBlocker(
@@ -66,27 +83,16 @@ function localProcessBlocker(
   const isReplica = kind === 'replica';
   const isOn = joining !== undefined && networkMarkers.isOn(address, joining.network);
   if (kind === 'stranger' && isOn === false) return null;
-  const guess =
-    isOn === true
-      ? 'has also joined this network or keeps its entries'
-      : 'may be a worker of this service';
-  const why = isReplica ? 'also called joinCluster() with this name' : guess;
-  const who = `the process at ${formatAddress(address)}, which ${why},`;
-  const step =
-    rejection === null
-      ? 'let it run or end it'
-      : 'give both the same CLUSTER_KEYS and NETWORKDB_LABEL';
-  const apart = `${isReplica ? 'another name, or ' : ''}${OWN_PORTS}`;
-  const cure = `if that is a replica of this service, ${step}; if not, give this service ${apart}`;
-  // Do not blame a process that is only being asked again, or a stranger whose networks are still being read.
-  const mayBeWorker = !seeds.hasOutdatedAnswer(address) && (kind !== 'stranger' || isOn === true);
-  if (rejection === null) {
-    const [text, { host }] = [`${who} has not answered`, local.address];
-    const mayHoldTables = isReplica || isOn !== false || seeds.listsOwnRange();
-    return { kind: mayHoldTables ? 'silent' : 'stale', text, cure, host, mayBeWorker };
-  }
+  const guess = isOn === true ? 'onNetwork' : 'unknown';
+  const process: LocalSuspect = { address, role: isReplica ? 'replica' : guess };
+  if (rejection === null)
+    return silentLocalProcess(process, {
+      host: local.address.host,
+      mayHoldTables: isReplica || isOn !== false || seeds.listsOwnRange(),
+      isConfirmed: !seeds.hasOutdatedAnswer(address) && (kind !== 'stranger' || isOn === true),
+    });
   // A rejection is only in doubt if some other member accepts our key. If a replica rejects us, that member must be on
   // this network, because acceptance by another service does not show that the key is right for ours.
-  const hasCompany = isReplica ? joining?.isAlone === false : table.memberCount() > 1;
-  return { ...rejectedBy(who, rejection, hasCompany), cure, mayBeWorker };
+  const isDisputed = isReplica ? joining?.isAlone === false : table.memberCount() > 1;
+  return rejectingLocalProcess(process, rejection, isDisputed);
 }

@@ -1,5 +1,5 @@
 import type { Address } from '../../runtime/index.ts';
-import type { BootstrapBlocker, PingContext, Uses } from '../../memberlist/index.ts';
+import type { PingContext, Uses } from '../../memberlist/index.ts';
 
 /*
  * A closed port usually shows that no member runs on a host. But a sidecar proxy that is still starting, or a
@@ -13,7 +13,7 @@ type Context = Uses<'config'> & Pick<PingContext, 'pinger'>;
 /** A host that has answered stops counting only after this many pings in a row are lost. */
 const PING_TRIES = 4;
 
-/** Judges the discovered hosts whose ports are closed. */
+/** Pings the discovered hosts whose ports are closed. */
 export class ClosedPortSeeds {
   readonly #context: Context;
   #answering = new Set<string>();
@@ -37,14 +37,7 @@ export class ClosedPortSeeds {
       });
   }
 
-  /** Why a member may run on a host with a closed port. */
-  blockerAt(host: string): BootstrapBlocker {
-    if (this.#answering.has(host)) {
-      const text = `the seed ${host} answers over UDP, but connections to it are refused, as by a sidecar proxy that has not started or by a firewall`;
-      const cure = 'start the sidecar first, or open the TCP port';
-      return { kind: 'silent', text, cure, isFutile: true };
-    }
-    const text = `the seed ${host} refuses connections, which a sidecar proxy or a network policy may do for a while`;
-    return { kind: 'closed', text, cure: 'start a member there, or take it off the seeds' };
+  answersPings(host: string): boolean {
+    return this.#answering.has(host);
   }
 }

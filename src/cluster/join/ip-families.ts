@@ -1,5 +1,5 @@
 import { isV6 } from '../../memberlist/index.ts';
-import type { BootstrapBlocker } from '../../memberlist/index.ts';
+import type { BootstrapBlocker } from './blockers.ts';
 
 /*
  * Rules for seeds whose IP version differs from this node's. On a dual-stack network, DNS lists each machine twice, and
@@ -21,25 +21,12 @@ export interface Listing {
 }
 
 /**
- * Judges an IPv6 address whose port is closed, for a node that listens on IPv4 alone. Its replicas do so too, so one
- * may be running on that machine. There is no blocker if the seeds also have the machines' IPv4 addresses.
+ * Whether a seed lacks the machines' IPv4 addresses. A node that listens on IPv4 alone then cannot believe a closed port
+ * at an IPv6 address: its replicas listen as it does, so one may be running on that machine.
  */
-export function closedFamilyBlocker(host: string, listing: Listing): BootstrapBlocker | null {
+export function hasOnlyIpv6(listing: Listing): boolean {
   const aliases = listsUsTwice(listing) ? listing.allHosts : listing.hosts;
-  if (aliases.some((it) => !isV6(it) && !listing.isOurs(it))) return null;
-  const text = `the seed ${host} has only an IPv6 address, where a replica that listens on IPv4 alone, as this one does, cannot answer`;
-  const cure = "set NETWORKDB_ADVERTISE to each replica's IPv6 address";
-  return { kind: 'silent', text, cure, isFutile: true };
-}
-
-const FAMILY_CURE =
-  'if the replicas have addresses of both IP versions, let both through, or use a name that lists only the version that they advertise';
-
-/** The blocker for an address of the other IP version that has not answered. */
-export function silentFamilyBlocker(host: string): BootstrapBlocker {
-  const [theirs, ours] = isV6(host) ? ['IPv6', 'IPv4'] : ['IPv4', 'IPv6'];
-  const text = `the seed ${host} has not answered over ${theirs}, whereas this member advertises an ${ours} address`;
-  return { kind: 'silent', text, cure: FAMILY_CURE, host, isMute: true, mayBeTwin: true };
+  return aliases.every((it) => isV6(it) || listing.isOurs(it));
 }
 
 /**
@@ -57,9 +44,9 @@ export function withoutTwins(
   const hasOurVersion = (host: string): boolean => isV6(host) === isV6(ownHost);
   const machines = hosts.filter(hasOurVersion);
   if (2 * machines.length !== hosts.length || !memberHosts.every(hasOurVersion))
-    return blockers.map((it) => ({ ...it, mayBeTwin: false }));
+    return blockers.map((it) => (it.kind === 'silentHost' ? { ...it, mayBeTwin: false } : it));
   const areTwins = listsUsTwice(listing) && machines.every(hasAnswered);
-  return areTwins ? blockers.filter(({ mayBeTwin }) => mayBeTwin !== true) : blockers;
+  return areTwins ? blockers.filter((it) => it.kind !== 'silentHost' || !it.mayBeTwin) : blockers;
 }
 
 /** Whether the seeds list this machine under both IP versions. We then assume that they list the others so too. */

@@ -5,7 +5,7 @@ import type { PushPullCallback } from '../../memberlist/index.ts';
 import { parseJoinTarget } from './join-targets.ts';
 import type { JoinContext } from './join.ts';
 import { Joiner } from './join.ts';
-import { isOwnAddress } from './seed-survey.ts';
+import { isOwnAddress } from './own-host.ts';
 
 /** Exchanges member lists with an address. @returns a function that cancels it */
 type Exchange = (to: Address, done: PushPullCallback) => () => void;

@@ -24,7 +24,7 @@ import { RankedQueue } from './ranked-queue.ts';
 import type { SeedPingsContext } from './seed-pings.ts';
 import { SeedPings } from './seed-pings.ts';
 import type { SeedSurvey } from './seed-survey.ts';
-import { isOwnAddress } from './seed-survey.ts';
+import { isOwnAddress } from './own-host.ts';
 import type { UnlistedSeeds } from './unlisted-seeds.ts';
 
 /** What a {@link Joiner} uses. */

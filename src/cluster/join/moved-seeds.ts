@@ -2,7 +2,7 @@ import type { Address, StreamConnection } from '../../runtime/index.ts';
 import { isMember, portsOf } from '../../memberlist/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import type { SeedHost } from './seed-survey.ts';
-import { isOwnHost } from './seed-survey.ts';
+import { isOwnHost } from './own-host.ts';
 
 type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'>;
 

@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import type { PingContext, Uses } from '../../memberlist/index.ts';
-import { isOwnHost } from './seed-survey.ts';
+import { isOwnHost } from './own-host.ts';
 
 /*
  * A DNS name can list a thousand members, and each would send the same member list. So once a join has that list, it

@@ -1,38 +1,25 @@
 import type { PingMessage, PushPullMessage } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
-import {
-  canonicalHost,
-  excerpt,
-  formatAddress,
-  isLocalScope,
-  isOutage,
-  sameAddress,
-} from '../../runtime/index.ts';
+import { canonicalHost, formatAddress, isOutage, sameAddress } from '../../runtime/index.ts';
 import {
   commonPort,
   isClosedPort,
   isMember,
   isRejection,
-  isV6,
   portsOf,
   workersHost,
 } from '../../memberlist/index.ts';
-import type { BootstrapBlocker, PingContext, Uses } from '../../memberlist/index.ts';
-import type { Listing } from './ip-families.ts';
-import { closedFamilyBlocker, silentFamilyBlocker, withoutTwins } from './ip-families.ts';
+import type { PingContext, Uses } from '../../memberlist/index.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { copyOfTarget, hasPort, parseJoinTarget } from './join-targets.ts';
 import { ClosedPortSeeds } from './closed-port-seeds.ts';
+import { isOnThisMachine, isOtherHost, isOwnAddress } from './own-host.ts';
 import { seedMistake } from './seed-mistakes.ts';
 import type { ListOrigin } from './seed-source.ts';
 
 /*
- * Records how the seeds have responded, and decides whether this node may conclude that no cluster exists yet.
- *
- * A seed that is an IP address cannot be out of date, so it is enough to have tried it. A DNS answer may come from a
- * cache, and so lack members. It counts as current once it lists this node, because it is then newer than the node.
- * Every host in the answer must also have replied in some way. Each reason why a cluster may still exist is called a
- * blocker. A worker is one of several processes that share the ports of `bindPorts` on a host.
+ * Records what the seeds are, and how each has responded. `seed-blockers.ts` judges that. A worker is one of several
+ * processes that share the ports of `bindPorts` on a host.
  */
 
 type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> &
@@ -77,6 +64,17 @@ interface Contact {
   isBeforeFailure: boolean;
 }
 
+/** What DNS says of a name. One that does not exist has no hosts and no `failure`. */
+interface Answer {
+  readonly hosts: readonly string[];
+  readonly failure?: string;
+}
+
+interface Caller {
+  readonly name: string;
+  readonly at: number;
+}
+
 /** A host that the seeds no longer list. */
 interface Drop {
   readonly at: number;
@@ -86,50 +84,63 @@ interface Drop {
 
 /** A member that stops takes itself off a registry within the first time. One that is cut off gets the second. */
 const DEREGISTER_MS = 5_000;
-const LAPSED_LEASE_MS = 120_000;
+export const LAPSED_LEASE_MS = 120_000;
 /** An unused port of a host's range is asked at every search for this long, and then once a minute. */
 const SPARE_PORT_MS = 120_000;
 const SPARE_PORT_PAUSE_MS = 60_000;
-/** How long a stranger's probe counts. Members call a failed one every few seconds. */
-const CALLER_MS = 20_000;
-const NO_STEP = 'no step is needed';
-const LIST_CURE = 'use seeds that list all replicas, ready or not';
-const SEED_CURE = 'if that host is gone for good, delete its pod or take it off the seeds';
-export const OWN_PORTS =
-  'its own ports: NETWORKDB_PORTS=17946-17977 for joinCluster(), or the option bindPorts: { from: 17946, to: 17977 }';
-const REJECTION_CURE = `if that is your cluster, give this member the same CLUSTER_KEYS and NETWORKDB_LABEL; if it belongs to another service, give yours ${OWN_PORTS}`;
 
 /** The most outcomes that are kept. The oldest is forgotten first, and its address is then contacted again. */
 const MAX_OUTCOMES = 8_192;
 
 /** The results of all lookups and contacts of seeds. */
 export class SeedSurvey {
+  readonly closedPorts: ClosedPortSeeds;
   readonly #context: Context;
   #targets: readonly JoinTarget[] = [];
   #origin: ListOrigin = {};
   /** Clock time at which the search began, or the seeds last listed a new host or dropped a silent one. */
   #beganAt: number | null = null;
-  /** The latest answer for each DNS name among the targets. A name that does not exist has no hosts and no `failure`. */
-  #answers = new Map<string, { readonly hosts: readonly string[]; readonly failure?: string }>();
+  #answers = new Map<string, Answer>();
   readonly #contacts = new Map<string, Contact>();
   /** For each host with closed ports, when the contact began that found the first. */
   readonly #reachedAt = new Map<string, number>();
   /** The contacts that are under way, each with the outcome that the content of its answer gives it. */
   readonly #contacting = new Map<string, { readonly askedAt: number; answer?: Outcome }>();
-  /** The latest node on another host that has probed this address without being known here. */
-  #caller: { readonly name: string; readonly at: number } | null = null;
-  readonly #closedPorts: ClosedPortSeeds;
-  /** By host, what the seeds list now, and what they no longer do. */
+  #caller: Caller | null = null;
   #listed = new Map<string, SeedHost>();
   readonly #dropped = new Map<string, Drop>();
 
   constructor(context: Context) {
     this.#context = context;
-    this.#closedPorts = new ClosedPortSeeds(context);
+    this.closedPorts = new ClosedPortSeeds(context);
   }
 
   get targets(): readonly JoinTarget[] {
     return this.#targets;
+  }
+
+  get origin(): ListOrigin {
+    return this.#origin;
+  }
+
+  /** The latest answer for each DNS name among the targets. */
+  get answers(): ReadonlyMap<string, Answer> {
+    return this.#answers;
+  }
+
+  /** By host, what the seeds list now. */
+  get listed(): ReadonlyMap<string, SeedHost> {
+    return this.#listed;
+  }
+
+  /** By host, what the seeds no longer list. */
+  get dropped(): ReadonlyMap<string, Drop> {
+    return this.#dropped;
+  }
+
+  /** The latest node on another host that has probed this address without being known here. */
+  get caller(): Caller | null {
+    return this.#caller;
   }
 
   /** Whether the node has ever been given seeds. */
@@ -150,7 +161,7 @@ export class SeedSurvey {
   /** Replaces the seeds, which must be valid. */
   setTargets(targets: readonly JoinTarget[]): void {
     this.#targets = targets.map(copyOfTarget);
-    const names = targets.map((target) => this.#endpointOf(target).host).filter(isDnsName);
+    const names = targets.map((target) => this.endpointOf(target).host).filter(isDnsName);
     // A name that looks like a mistake is still looked up, because a resolver of the application may know it.
     for (const name of names) {
       const mistake = this.#answers.has(name) ? null : seedMistake(name);
@@ -191,11 +202,11 @@ export class SeedSurvey {
   hosts(targets: readonly JoinTarget[] = this.#targets): SeedHost[] {
     const { bindPorts } = this.#context.config;
     return targets.flatMap((target) => {
-      const { host: written, port } = this.#endpointOf(target);
+      const { host: written, port } = this.endpointOf(target);
       const [namesPort, isFromDns] = [hasPort(target), isDnsName(written)];
       const ports = bindPorts === null || namesPort ? [port] : portsOf(bindPorts);
-      return this.#hostsOf(target).map((host) => {
-        const namesClosedPort = namesPort && this.#outcome({ host, port }) === 'closedPort';
+      return this.hostsOf(target).map((host) => {
+        const namesClosedPort = namesPort && this.outcome({ host, port }) === 'closedPort';
         return { host, port, namesClosedPort, ports, isFromDns };
       });
     });
@@ -204,7 +215,7 @@ export class SeedSurvey {
   /** The hosts of the seeds that are silent, refuse our keys, or have not been heard yet. */
   unansweredHosts(): string[] {
     const hosts = this.hosts().filter((seed) => {
-      const outcome = this.#outcome(seed) ?? 'silent';
+      const outcome = this.outcome(seed) ?? 'silent';
       return outcome === 'silent' || outcome === 'frozen' || typeof outcome === 'object';
     });
     return [...new Set(hosts.map(({ host }) => host))];
@@ -245,7 +256,7 @@ export class SeedSurvey {
       sameAddress(it.address, local.address);
     const lost = records.filter((it) => !isMember(it) || hasOurAddress(it));
     if (others.length > 0 && lost.length === others.length) contact.answer = 'astray';
-    else if (hasSilentReplica === true && this.#isOtherHost(address.host))
+    else if (hasSilentReplica === true && isOtherHost(this.#context, address.host))
       contact.answer = 'partial';
     // A record with this node's address could stem from an earlier process at that address. But if it is the only
     // member that the seed lists, it is the seed itself, which therefore advertises the same address as we do.
@@ -276,7 +287,7 @@ export class SeedSurvey {
   probedBy({ node, sourceNode }: PingMessage, host: string): void {
     const { ports, table } = this.#context;
     if (node === '' || sourceNode === '' || table.get(sourceNode) !== undefined) return;
-    if (this.#isOtherHost(host)) this.#caller = { name: sourceNode, at: ports.clock.now() };
+    if (isOtherHost(this.#context, host)) this.#caller = { name: sourceNode, at: ports.clock.now() };
   }
 
   /** Makes the spare seeds of a long list count. */
@@ -289,13 +300,13 @@ export class SeedSurvey {
 
   /** Whether an address is this node's, and no other process can be behind it. */
   leadsToUs(address: Address): boolean {
-    return isOwnAddress(this.#context, address) && !this.#isOtherHost(address.host);
+    return isOwnAddress(this.#context, address) && !isOtherHost(this.#context, address.host);
   }
 
   /** Whether another contact with an address could show anything new. */
   isWorthAsking(address: Address): boolean {
-    if (this.isContacting(address) || this.#outcome(address) === 'answered') return false;
-    if (isOwnAddress(this.#context, address)) return this.#isOtherHost(address.host);
+    if (this.isContacting(address) || this.outcome(address) === 'answered') return false;
+    if (isOwnAddress(this.#context, address)) return isOtherHost(this.#context, address.host);
     const contact = this.#contactWith(address);
     if (contact === undefined || contact.isBeforeFailure || !this.#isSpare(address)) return true;
     const isSettled = contact.askedAt - contact.since >= SPARE_PORT_MS;
@@ -304,72 +315,34 @@ export class SeedSurvey {
 
   /** Pings the hosts whose ports may only seem closed (`closed-port-seeds.ts`). */
   pingClosedPorts(): void {
-    this.#closedPorts.ping(this.closedSeeds().filter((it) => this.#isDiscovered(it)));
+    this.closedPorts.ping(this.closedSeeds().filter((it) => this.isDiscovered(it)));
   }
 
   /** The seeds on other hosts whose ports are closed, each at its first port. */
   closedSeeds(): SeedHost[] {
-    return this.hosts().filter((seed) => this.#isClosed(seed) && this.#isOtherHost(seed.host));
+    return this.hosts().filter((seed) => this.#isClosed(seed) && isOtherHost(this.#context, seed.host));
   }
 
   /** Some of a closed host's ports may be silent, because Linux limits the rate at which a firewall refuses connections. */
   #isClosed(seed: SeedHost): boolean {
-    const known = this.#outcomes(seed).filter((it) => it !== undefined && it !== 'silent');
+    const known = this.outcomes(seed).filter((it) => it !== undefined && it !== 'silent');
     return known.length > 0 && known.every((it) => it === 'closedPort');
   }
 
   /** Whether a process at one of a seed's addresses has rejected the latest contact, or replied without a member list. */
   hasTurnedUsAway(target: JoinTarget): boolean {
-    const outcomes = this.hosts([target]).flatMap((seed) => this.#outcomes(seed));
+    const outcomes = this.hosts([target]).flatMap((seed) => this.outcomes(seed));
     return outcomes.some((it) => typeof it === 'object' || it === 'unclear');
-  }
-
-  /** The answers that the seeds still owe. @param savedPeers - a rejection there counts like one from a seed */
-  blockers(savedPeers: readonly Address[]): BootstrapBlocker[] {
-    const isAlone = this.#context.table.memberCount() <= 1;
-    const blockers = savedPeers.flatMap((address) => {
-      const rejection = this.rejectionAt(address);
-      const who = `the seed ${formatAddress(address)}`;
-      return rejection === null ? [] : rejectedBy(who, rejection, !isAlone);
-    });
-    blockers.push(...this.#failedLookups());
-    const text = this.#origin.unregistered?.();
-    const cure = 'repair the registry, or the permission to write to it';
-    if (text !== undefined) blockers.push({ kind: 'silent', text, cure, isFutile: true });
-    const ofHosts = this.#withMinority(this.#targets.flatMap((it) => this.#targetBlockers(it)));
-    return blockers.concat(ofHosts, this.#staleNames(), this.#droppedHosts(), this.#oldAnswer());
   }
 
   /** Whether the seeds include the other workers on this host. */
   listsOwnRange(): boolean {
-    return [...this.#listed.values()].some((seed) => this.#isOwnRange(seed));
+    return [...this.#listed.values()].some((seed) => this.isOwnRange(seed));
   }
 
-  #isOwnRange({ host, ports }: SeedHost): boolean {
+  isOwnRange({ host, ports }: SeedHost): boolean {
     const { config, local } = this.#context;
     return ports.length > 1 && [local.address.host, workersHost(config)].includes(host);
-  }
-
-  /**
-   * Whether a host is missing from seeds that would list it: they did so earlier, or they are a name that lists this
-   * node. A fixed list that never had the host says nothing, because it need not name every member.
-   */
-  isDelisted(host: string): boolean {
-    if (this.#listed.has(host) || isOwnHost(this.#context, host)) return false;
-    if ([...this.#failedLookups(), ...this.#staleNames()].some((it) => it.isLookup)) return false;
-    const [drop, ownHost] = [this.#dropped.get(host), this.#context.local.address.host];
-    // A list of host names is a fixed list too, so only seeds that are one name count.
-    const isOneName = this.#targets.length === 1 && this.#listed.get(ownHost)?.isFromDns === true;
-    if (drop === undefined) return isOneName && !this.#mayBeNewerThanAnswer(host);
-    const waitMs = this.#isRegistry ? LAPSED_LEASE_MS : (drop.waitMs ?? 0);
-    return this.#context.ports.clock.now() - drop.at >= waitMs;
-  }
-
-  /** Whether a member on a host has run so lately that a cached answer may predate its start. */
-  #mayBeNewerThanAnswer(host: string): boolean {
-    const { config, ports, table } = this.#context;
-    const since = ports.clock.now() - (config.dns.cacheMs as number);
-    return table.all().some((it) => it.address.host === host && it.stateChangedAt > since);
   }
 
   #listChanged(): void {
@@ -393,28 +366,19 @@ export class SeedSurvey {
    * cache. That is how a single replica is replaced, so such a host gets no wait, but only a warning.
    */
   #waitAfterDrop(seed: SeedHost, now: number): number | null {
-    const hasAnswered = this.#outcomes(seed).includes('answered') || this.#isClosed(seed);
-    if (hasAnswered || !this.areLookedUp || this.#isOnThisMachine(seed.host)) return null;
+    const hasAnswered = this.outcomes(seed).includes('answered') || this.#isClosed(seed);
+    if (hasAnswered || !this.areLookedUp || isOnThisMachine(this.#context, seed.host)) return null;
     const { outcome, since = now } = this.#contactWith(seed) ?? {};
     const cacheMs = this.#context.config.dns.cacheMs as number;
-    const [usualMs, waitMs] = this.#isRegistry
+    const [usualMs, waitMs] = this.isRegistry
       ? [DEREGISTER_MS, LAPSED_LEASE_MS]
       : [cacheMs, cacheMs];
     return outcome === 'outdated' || now - since < usualMs ? 0 : waitMs;
   }
 
-  #droppedHosts(): BootstrapBlocker[] {
-    const now = this.#context.ports.clock.now();
-    return [...this.#dropped].flatMap(([host, { at, waitMs }]) => {
-      if (waitMs === null) return [];
-      const text = `the seeds no longer list ${host}, which had not answered`;
-      return { kind: 'dropped', text, cure: NO_STEP, host, waitMs: now - at < waitMs ? waitMs : 0 };
-    });
-  }
-
   /** Why the process at an address rejected the latest contact, or null if it did not. */
   rejectionAt(address: Address): string | null {
-    const outcome = this.#outcome(address);
+    const outcome = this.outcome(address);
     return typeof outcome === 'object' ? outcome.rejection : null;
   }
 
@@ -423,7 +387,7 @@ export class SeedSurvey {
    * and stayed silent, or its answer is outdated.
    */
   mayHideWorker(address: Address): boolean {
-    const outcome = this.#outcome(address);
+    const outcome = this.outcome(address);
     return outcome === undefined || outcome === 'frozen' || outcome === 'outdated';
   }
 
@@ -434,16 +398,7 @@ export class SeedSurvey {
   }
 
   hasOutdatedAnswer(address: Address): boolean {
-    return this.#outcome(address) === 'outdated';
-  }
-
-  /** See `ReadinessEvidence.isOnlySeed`. */
-  listsOnlyUs(): boolean {
-    if (this.#answers.size === 0 && !this.#isPolled) return false;
-    const isOurs = (host: string): boolean => isOwnHost(this.#context, host);
-    return (
-      this.#listed.has(this.#context.local.address.host) && [...this.#listed.keys()].every(isOurs)
-    );
+    return this.outcome(address) === 'outdated';
   }
 
   /**
@@ -456,12 +411,12 @@ export class SeedSurvey {
     return contact.askedAt < (this.#reachedAt.get(address.host) ?? -Infinity) ? undefined : contact;
   }
 
-  #outcome(address: Address): Outcome | undefined {
+  outcome(address: Address): Outcome | undefined {
     return this.#contactWith(address)?.outcome;
   }
 
-  #outcomes({ host, ports }: SeedHost): (Outcome | undefined)[] {
-    return ports.map((port) => this.#outcome({ host, port }));
+  outcomes({ host, ports }: SeedHost): (Outcome | undefined)[] {
+    return ports.map((port) => this.outcome({ host, port }));
   }
 
   /** Whether a port is one of `bindPorts` other than the first. */
@@ -480,7 +435,7 @@ export class SeedSurvey {
     const before = this.#contacts.get(key);
     const since = before?.outcome === outcome ? before.since : askedAt;
     const ports = outcome === 'closedPort' && bindPorts !== null ? portsOf(bindPorts) : null;
-    if (ports !== null && !ports.some((port) => this.#outcome({ host, port }) === outcome))
+    if (ports !== null && !ports.some((port) => this.outcome({ host, port }) === outcome))
       setBounded(this.#reachedAt, host, askedAt);
     setBounded(this.#contacts, key, { outcome, askedAt, since, isBeforeFailure: false });
     this.#changed();
@@ -499,214 +454,33 @@ export class SeedSurvey {
     return records.some(({ state }) => state === 'dead') && !records.some(isMember);
   }
 
-  /** Returns a blocker for the seed source and for each DNS name that has given no answer. */
-  #failedLookups(): BootstrapBlocker[] {
-    const { missing, spare = [] } = this.#origin;
-    const texts = missing === undefined ? [] : [missing];
-    for (const [name, { failure }] of this.#answers)
-      if (failure !== undefined) texts.push(`the lookup of ${name} ${failure}`);
-    if (spare.length > 0) texts.push(`${spare.length} of its seeds have not been asked yet`);
-    const cure = 'repair the lookup of the seeds';
-    return texts.map((text) => ({ kind: 'silent', text, cure, isLookup: true }));
-  }
-
-  /**
-   * Returns a blocker for each lookup whose answer does not list this node, unless it names another machine of a fixed
-   * list. The host names of an SRV answer count as one name. An empty answer may only be between two others.
-   */
-  #staleNames(): BootstrapBlocker[] {
-    const services = this.#origin.services ?? [];
-    const hostOf = (target: JoinTarget): string => this.#endpointOf(target).host;
-    const ofServices = new Set(services.flatMap(({ targets }) => targets.map(hostOf)));
-    const plain = [...this.#answers.keys()].filter((name) => !ofServices.has(name));
-    const names = [...services, ...plain.map((name) => ({ name, targets: [{ host: name }] }))];
-    const isFixed = this.#isFixedList();
-    const blockers = names.flatMap(({ name, targets }): BootstrapBlocker[] => {
-      const isLookup = this.hosts(targets).length === 0;
-      if (!isLookup && (isFixed || this.#listsUs(targets))) return [];
-      const text = isLookup
-        ? `DNS has no address for ${name}, so that name is wrong or not published yet`
-        : `DNS does not list this member under ${name}, so its answer may be out of date`;
-      return [{ kind: 'stale', text, cure: LIST_CURE, isLookup }];
-    });
-    if (!this.#isPolled || this.#listsUs() || isLocalScope(this.#context.local.address.host))
-      return blockers;
-    const text = 'its seed source does not list this member, so its answer may be out of date';
-    const isLookup = this.#listed.size === 0;
-    return [...blockers, { kind: 'stale', text, cure: LIST_CURE, isFutile: true, isLookup }];
-  }
-
-  #listsUs(targets?: readonly JoinTarget[]): boolean {
-    return this.hosts(targets).some(({ host }) => isOwnHost(this.#context, host));
-  }
-
-  /** An answer that lists this node can still be old, if a predecessor had its address. */
-  #oldAnswer(): BootstrapBlocker[] {
-    const { local, ports, table } = this.#context;
-    const { name = '', at = -Infinity } = this.#caller ?? {};
-    const isCalled = ports.clock.now() - at < CALLER_MS && table.get(name) === undefined;
-    if (isCalled && this.areLookedUp) {
-      const text = `${excerpt(name)} probes this address, but the seeds do not lead to it, so they may be out of date`;
-      return [{ kind: 'stale', text, cure: LIST_CURE }];
-    }
-    if (!this.listsOnlyUs() || isLocalScope(local.address.host)) return [];
-    const text = 'its seeds list only this member, and may not list others yet';
-    return [{ kind: 'lone', text, cure: NO_STEP }];
-  }
-
-  get #isRegistry(): boolean {
+  get isRegistry(): boolean {
     return this.#origin.unregistered !== undefined;
   }
 
   /** Whether the seeds come from a function of the program. Its answers can lag as those of DNS do. */
-  get #isPolled(): boolean {
+  get isPolled(): boolean {
     const { isDiscovered, services } = this.#origin;
-    return isDiscovered === true && services === undefined && !this.#isRegistry;
+    return isDiscovered === true && services === undefined && !this.isRegistry;
   }
 
-  #targetBlockers(target: JoinTarget): BootstrapBlocker[] {
-    const seeds = this.hosts([target]);
-    const blockers = seeds.flatMap((seed) => {
-      const blocker = this.#hostBlocker(target, seed);
-      return blocker === null ? [] : { ...blocker, host: seed.host };
-    });
-    if (!blockers.some(({ mayBeTwin }) => mayBeTwin === true)) return blockers;
-    const hasAnswered = (host: string): boolean =>
-      isOwnHost(this.#context, host) ||
-      seeds.some((it) => it.host === host && this.#outcomes(it).includes('answered'));
-    return withoutTwins(blockers, { ...this.#listing(target), hasAnswered });
-  }
-
-  #hostBlocker(target: JoinTarget, seed: SeedHost): BootstrapBlocker | null {
-    const { host, isFromDns } = seed;
-    const silent = (
-      what: string,
-      cure: string,
-      more: Partial<BootstrapBlocker>,
-    ): BootstrapBlocker => {
-      return { kind: 'silent', text: `the seed ${host} ${what}`, cure, ...more };
-    };
-    const isOwn = (port: number): boolean => isOwnAddress(this.#context, { host, port });
-    const outcomes = seed.ports.map((port) =>
-      isOwn(port) ? 'closedPort' : this.#outcome({ host, port }),
-    );
-    const hasAnswered = outcomes.includes('answered');
-    const rejected = outcomes.find((outcome) => typeof outcome === 'object');
-    if (rejected !== undefined)
-      return { ...rejectedBy(`the seed ${host}`, rejected.rejection, hasAnswered), rejecter: host };
-    // A sidecar proxy accepts connections to unused ports too, which makes them look like paused workers. It does not
-    // intercept loopback, over which this node searches its own host (`bootstrap-blockers.ts`).
-    if (this.#isOwnRange(seed) && !outcomes.includes(undefined)) return null;
-    // One answer is enough for a host, because the worker that gave it searches the other ports of its host itself, and
-    // says so if a replica is silent there. We cannot judge those ports from here: a firewall or a sidecar proxy would
-    // make the unused ones look silent.
-    if (outcomes.includes('partial')) {
-      const what = 'answers, but another replica on that host does not';
-      return silent(what, 'let that process run, or end it', { mayBeWorker: true });
-    }
-    if (hasAnswered) return null;
-    if (outcomes.includes('astray')) {
-      const what = 'answers, but advertises an address at which this member does not reach it';
-      return silent(what, 'correct its NETWORKDB_ADVERTISE', { isFutile: true });
-    }
-    if (outcomes.includes('outdated'))
-      return silent('has not answered since a member failed', SEED_CURE, {
-        isMute: true,
-        isOutdated: true,
-      });
-    const isOpen = outcomes.some((it) => it === undefined || it === 'frozen' || it === 'unclear');
-    if (!isOpen && outcomes.includes('closedPort')) return this.#closedBlocker(target, seed);
-    const isUnreached = outcomes.every((it) => it === undefined || it === 'silent');
-    if (isUnreached && isFromDns && isV6(host) !== isV6(this.#context.local.address.host))
-      return silentFamilyBlocker(host);
-    const isFutile = !isOpen && !isFromDns;
-    const mayBeWorker = outcomes.every((it) => it === undefined);
-    return silent('has not answered', SEED_CURE, { isMute: true, isFutile, mayBeWorker });
-  }
-
-  /**
-   * Whether each seed is one machine: an address, or a name that gives one. Names count only if this machine is among
-   * them, because otherwise they may be those of services that have one replica each.
-   */
-  #isFixedList(): boolean {
-    if (this.#origin.isDiscovered === true) return false;
-    if (this.#targets.some((target) => this.#hostsOf(target).length > 1)) return false;
-    return this.#answers.size === 0 || this.#listsUs();
-  }
-
-  /** Marks the silent hosts of a fixed list, if most of its hosts have answered. */
-  #withMinority(blockers: BootstrapBlocker[]): BootstrapBlocker[] {
-    if (blockers.length === 0 || !this.#isFixedList()) return blockers;
-    const silent = new Set(blockers.filter(({ isMute }) => isMute).map(({ host }) => host));
-    if (2 * silent.size >= this.#listed.size) return blockers;
-    return blockers.map((it) => (it.isMute === true ? { ...it, kind: 'minority' } : it));
-  }
-
-  /** Returns a blocker if a host's closed ports do not prove that no member runs there. */
-  #closedBlocker(target: JoinTarget, seed: SeedHost): BootstrapBlocker | null {
-    const [{ config, local }, { host }] = [this.#context, seed];
-    if (this.#isOnThisMachine(host)) return null;
-    const isUnheard = isV6(host) && !isV6(config.bindAddress ?? local.address.host);
-    const ofFamily = isUnheard ? closedFamilyBlocker(host, this.#listing(target)) : null;
-    return ofFamily ?? (this.#isDiscovered(seed) ? this.#closedPorts.blockerAt(host) : null);
-  }
-
-  #listing(target: JoinTarget): Listing {
-    const { local, table } = this.#context;
-    return {
-      ownHost: local.address.host,
-      hosts: this.#hostsOf(target),
-      allHosts: this.#targets.flatMap((each) => this.#hostsOf(each)),
-      memberHosts: table.all().map(({ address }) => address.host),
-      isOurs: (host) => this.#isOnThisMachine(host),
-    };
-  }
-
-  /** Members that each bind one address of a machine are hosts of their own. A laptop's `localhost` is none. */
-  #isOtherHost(host: string): boolean {
-    const { config, local } = this.#context;
-    if (config.bindAddress !== local.address.host) return !this.#isOnThisMachine(host);
-    return ![local.address.host, '127.0.0.1', '::1'].includes(host);
-  }
-
-  #isOnThisMachine(host: string): boolean {
-    return isLocalScope(host) || isOwnHost(this.#context, host);
-  }
-
-  #isDiscovered({ isFromDns }: SeedHost): boolean {
+  isDiscovered({ isFromDns }: SeedHost): boolean {
     return this.#origin.isDiscovered === true || isFromDns;
   }
 
-  #hostsOf(target: JoinTarget): readonly string[] {
-    const { host } = this.#endpointOf(target);
+  hostsOf(target: JoinTarget): readonly string[] {
+    const { host } = this.endpointOf(target);
     const literal = canonicalHost(host);
     return literal === null ? (this.#answers.get(host)?.hosts ?? []) : [literal];
   }
 
-  #endpointOf(target: JoinTarget): Address {
+  endpointOf(target: JoinTarget): Address {
     return parseJoinTarget(target, commonPort(this.#context));
   }
 
   #changed(): void {
     this.#context.delegates.readiness?.onSeeds();
   }
-}
-
-/** Whether an address is this node's. */
-export function isOwnAddress(context: Uses<'local' | 'ports'>, { host, port }: Address): boolean {
-  return port === context.local.address.port && isOwnHost(context, host);
-}
-
-/**
- * Whether a host is one of this machine's addresses. That includes loopback, to which `/etc/hosts` often maps the
- * machine's name.
- */
-export function isOwnHost({ local, ports }: Uses<'local' | 'ports'>, host: string): boolean {
-  if (host === local.address.host) return true;
-  // If this node advertises a loopback address, such as 127.0.0.2, any other loopback address belongs to another
-  // member.
-  if (isLocalScope(local.address.host)) return false;
-  return isLocalScope(host) || ports.transport.interfaceAddresses().some((it) => it.host === host);
 }
 
 /** Sets an entry, and forgets the one that was set longest ago if there are too many. */
@@ -730,10 +504,4 @@ function outcomeOf(error: GossipError | null): Outcome {
   if (isClosedPort(error)) return 'closedPort';
   const isUnreached = error.code === 'ERR_DIAL_FAILED' && error.fields['reason'] !== 'descriptors';
   return isUnreached ? 'silent' : 'unclear';
-}
-
-/** @param hasCompany - whether another worker has accepted this node */
-export function rejectedBy(who: string, message: string, hasCompany: boolean): BootstrapBlocker {
-  const text = `${who} refuses this member: ${message}`;
-  return { kind: hasCompany ? 'silent' : 'rejected', text, cure: REJECTION_CURE };
 }

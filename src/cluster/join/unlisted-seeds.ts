@@ -3,7 +3,7 @@ import { formatAddress, randomFraction } from '../../runtime/index.ts';
 import { isConfined, portsOf, withoutMembers } from '../../memberlist/index.ts';
 import type { PingContext, Uses } from '../../memberlist/index.ts';
 import type { AbsentMembers } from './absent-members.ts';
-import { isOwnHost } from './seed-survey.ts';
+import { isOwnHost } from './own-host.ts';
 
 /*
  * An unlisted seed is one at which no member is listed. In a rolling deploy DNS always has some: pods that are starting,

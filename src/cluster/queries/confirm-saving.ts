@@ -1,6 +1,6 @@
 import { sleep, StateError } from '../../runtime/index.ts';
 import type { SeedSurvey } from '../join/seed-survey.ts';
-import { isOwnAddress } from '../join/seed-survey.ts';
+import { isOwnAddress } from '../join/own-host.ts';
 import { noMajority, OUTNUMBERED_MS } from '../keys/majority.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import { askWitnesses } from './key-status.ts';

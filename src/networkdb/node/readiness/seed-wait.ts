@@ -1,4 +1,4 @@
-import type { BootstrapBlocker, ReadinessEvidence } from '../../../memberlist/index.ts';
+import type { BootstrapBlocker, ReadinessEvidence } from '../../../cluster/index.ts';
 import type { SilentSeeds } from '../../config.ts';
 
 /*
@@ -35,17 +35,53 @@ const LONE_WAIT_MS = 4_000;
 const IGNORE =
   "to start without the cluster's tables, set silentSeeds or NETWORKDB_SILENT_SEEDS to 'ignore'";
 
-function limitOf({ kind, isFutile, waitMs = 0 }: BootstrapBlocker, patience: Patience): number {
+/** The longest wait for a blocker: the table under "The first member" in `docs/reference/readiness.md`. */
+function limitOf(blocker: BootstrapBlocker, patience: Patience): number {
   const { dnsCacheMs, hasSavedCopy, silentSeeds } = patience;
-  if (kind === 'dropped') return hasSavedCopy || silentSeeds === 'ignore' ? 0 : waitMs;
-  if (silentSeeds === 'ignore')
-    return isFutile === true || kind === 'closed' || kind === 'lone' ? 0 : dnsCacheMs;
-  if (kind === 'lone') return hasSavedCopy ? 0 : Math.min(LONE_WAIT_MS, dnsCacheMs);
-  if (kind === 'stale') return dnsCacheMs;
-  if (kind === 'closed') return LONG_WAIT_MS;
-  if (silentSeeds === 'wait') return Infinity;
-  if (kind === 'minority') return dnsCacheMs;
-  return hasSavedCopy ? LONG_WAIT_MS : Infinity;
+  if (silentSeeds === 'ignore') return mayStemFromDnsCache(blocker) ? dnsCacheMs : 0;
+  switch (blocker.kind) {
+    case 'onlySelf':
+      return hasSavedCopy ? 0 : Math.min(LONE_WAIT_MS, dnsCacheMs);
+    case 'staleAnswer':
+      return dnsCacheMs;
+    case 'closedPorts':
+      return LONG_WAIT_MS;
+    case 'droppedHost':
+      return hasSavedCopy ? 0 : blocker.waitMs;
+    case 'silentHost':
+      return limitOfSilence(patience, blocker.isMinority);
+    case 'silentProcess':
+      return blocker.mayHoldTables ? limitOfSilence(patience) : dnsCacheMs;
+    case 'failedLookup':
+    case 'outOfReach':
+    case 'rejected':
+      return limitOfSilence(patience);
+  }
+}
+
+export function limitOfSilence(patience: Patience, isMinority = false): number {
+  if (patience.silentSeeds === 'wait') return Infinity;
+  if (isMinority) return patience.dnsCacheMs;
+  return patience.hasSavedCopy ? LONG_WAIT_MS : Infinity;
+}
+
+/** Whether a newer answer of DNS, or of the seed, may still come. Only that holds up a member that ignores silence. */
+function mayStemFromDnsCache(blocker: BootstrapBlocker): boolean {
+  switch (blocker.kind) {
+    case 'staleAnswer':
+      return blocker.isFromDns;
+    case 'silentHost':
+      return !blocker.isUnrelatedToDnsCache;
+    case 'failedLookup':
+    case 'silentProcess':
+    case 'rejected':
+      return true;
+    case 'onlySelf':
+    case 'closedPorts':
+    case 'droppedHost':
+    case 'outOfReach':
+      return false;
+  }
 }
 
 /** The wait for the blocker that holds a member longest, or for the first of several. */
@@ -56,17 +92,25 @@ export function longestSeedWait(
   const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
   const longest = blockers.filter((it) => limitOf(it, patience) === limitMs);
   const isUsual = ({ kind }: BootstrapBlocker): boolean =>
-    kind === 'lone' ||
-    (kind === 'closed' && patience.silentSeeds === 'ignore') ||
-    (kind === 'dropped' && patience.hasSavedCopy);
+    kind === 'onlySelf' ||
+    (kind === 'closedPorts' && patience.silentSeeds === 'ignore') ||
+    (kind === 'droppedHost' && patience.hasSavedCopy);
   const blocker = longest.find((it) => !isUsual(it)) ?? longest[0];
   if (blocker === undefined) return null;
-  const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
   const isShortened = limitOf(blocker, { ...patience, silentSeeds: 'ignore' }) < limitMs;
-  const text = `${blocker.text}; it waits ${length}`;
-  const wayOut = isShortened ? `${blocker.cure}; ${IGNORE}` : blocker.cure;
   const doubt = [blocker, ...blockers].find((it) => !isUsual(it))?.text;
-  return { cause: 'seeds', text, limitMs, wayOut, doubt };
+  return { ...seedWait(blocker, limitMs, isShortened), doubt };
+}
+
+/** @param isShortened - whether `silentSeeds: 'ignore'` would shorten the wait */
+export function seedWait(
+  { cure, text }: Pick<BootstrapBlocker, 'cure' | 'text'>,
+  limitMs: number,
+  isShortened = true,
+): SeedWait {
+  const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
+  const wayOut = isShortened ? `${cure}; ${IGNORE}` : cure;
+  return { cause: 'seeds', text: `${text}; it waits ${length}`, limitMs, wayOut, doubt: text };
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { ReadinessEvidence } from '../../../cluster/index.ts';
 import type { Memberlist } from '../../../cluster/index.ts';
 import type {
   Identity,
@@ -5,7 +6,6 @@ import type {
   LongLivedDialler,
   News,
   Pings,
-  ReadinessEvidence,
   Suspicions,
   WarningCode,
   WarningTraits,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { BootstrapBlocker } from '../../../../src/memberlist/index.ts';
+import type { BootstrapBlocker } from '../../../../src/cluster/index.ts';
 import type {
   SeedsEvidence,
   TablesEvidence,
