@@ -40,7 +40,10 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
   const workers = [...emptyLocalPorts(context), ...awaited].filter((it) => !isStranger(it));
   const blockers = [
     ...blockersAt([...workers, ...strangers]),
-    ...seedBlockers(context, rejoin.savedPeers().filter((it) => !isStranger(it))),
+    ...seedBlockers(
+      context,
+      rejoin.savedPeers().filter((it) => !isStranger(it)),
+    ),
   ];
   if (cluster === undefined || localProcesses.skipsStrangers) return blockers;
   return blockers.filter((it) => isLeftOpen(it, cluster));

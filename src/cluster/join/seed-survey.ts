@@ -287,7 +287,8 @@ export class SeedSurvey {
   probedBy({ node, sourceNode }: PingMessage, host: string): void {
     const { ports, table } = this.#context;
     if (node === '' || sourceNode === '' || table.get(sourceNode) !== undefined) return;
-    if (isOtherHost(this.#context, host)) this.#caller = { name: sourceNode, at: ports.clock.now() };
+    if (isOtherHost(this.#context, host))
+      this.#caller = { name: sourceNode, at: ports.clock.now() };
   }
 
   /** Makes the spare seeds of a long list count. */
@@ -320,7 +321,9 @@ export class SeedSurvey {
 
   /** The seeds on other hosts whose ports are closed, each at its first port. */
   closedSeeds(): SeedHost[] {
-    return this.hosts().filter((seed) => this.#isClosed(seed) && isOtherHost(this.#context, seed.host));
+    return this.hosts().filter(
+      (seed) => this.#isClosed(seed) && isOtherHost(this.#context, seed.host),
+    );
   }
 
   /** Some of a closed host's ports may be silent, because Linux limits the rate at which a firewall refuses connections. */

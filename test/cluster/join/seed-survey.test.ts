@@ -9,11 +9,11 @@ const OWN = { host: '10.0.0.1', port: 7947 };
 const timeout = new TimeoutError('ERR_TIMEOUT', 'timed out', { isConnected: true });
 
 for (const [what, onLoopback, kinds] of [
-  ['a frozen worker', timeout, ['silent']],
+  ['a frozen worker', timeout, ['silentProcess']],
   [
     'a frozen worker whose connection the transport has ended as idle',
     new TransportError('ERR_STREAM_CLOSED', 'closed', { reason: 'idle' }),
-    ['silent'],
+    ['silentProcess'],
   ],
   ['only a sidecar', new TransportError('ERR_DIAL_FAILED', 'refused', { reason: 'refused' }), []],
 ] as const) {

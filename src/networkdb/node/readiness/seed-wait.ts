@@ -65,6 +65,11 @@ export function limitOfSilence(patience: Patience, isMinority = false): number {
   return patience.hasSavedCopy ? LONG_WAIT_MS : Infinity;
 }
 
+/** Whether a member without a copy waits for a blocker without a limit, unless an option says otherwise. */
+export function isUnlimited(blocker: BootstrapBlocker): boolean {
+  return limitOf(blocker, { silentSeeds: null, hasSavedCopy: false, dnsCacheMs: 0 }) === Infinity;
+}
+
 /** Whether a newer answer of DNS, or of the seed, may still come. Only that holds up a member that ignores silence. */
 function mayStemFromDnsCache(blocker: BootstrapBlocker): boolean {
   switch (blocker.kind) {

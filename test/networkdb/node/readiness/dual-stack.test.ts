@@ -4,7 +4,8 @@ import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
-import { silentFamilyBlocker, withoutTwins } from '../../../../src/cluster/join/ip-families.ts';
+import { silentTwin } from '../../../../src/cluster/join/blockers.ts';
+import { withoutTwins } from '../../../../src/cluster/join/ip-families.ts';
 import { outnumbering } from '../../../../src/networkdb/node/readiness/smaller-side.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
@@ -61,7 +62,7 @@ test('an IPv6 address is no second address if members use IPv6, or one has faile
   const [ours, theirs] = [[1, 2].map(hostOf), [8, 9].map(twinOf)];
   const reasonWith = (memberHosts: string[], failedHosts: string[]): string => {
     const hosts = [...ours, ...theirs];
-    const blockers = withoutTwins(theirs.map(silentFamilyBlocker), {
+    const blockers = withoutTwins(theirs.map(silentTwin), {
       ownHost: hostOf(2),
       hosts,
       allHosts: hosts,
@@ -70,7 +71,7 @@ test('an IPv6 address is no second address if members use IPv6, or one has faile
       hasAnswered: (host) => ours.includes(host),
     });
     const blocker = outnumbering(blockers, [hostOf(1)], new Set(failedHosts));
-    return blocker === null ? 'none' : `${blocker.text}; ${blocker.cure}`;
+    return blocker === null ? 'none' : `${blocker.text}; ${blocker.cause.cure}`;
   };
   assert.equal(reasonWith(ours, []), 'none');
   assert.match(reasonWith([...ours, twinOf(8)], []), /more seeds are silent.*both IP versions/);

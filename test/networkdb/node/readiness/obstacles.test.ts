@@ -3,13 +3,22 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { BootstrapBlocker } from '../../../../src/cluster/index.ts';
+import {
+  closedPorts,
+  ONLY_SELF,
+  rejectingSeed,
+  silentHost,
+  staleAnswer,
+} from '../../../../src/cluster/join/blockers.ts';
 import type {
   SeedsEvidence,
   TablesEvidence,
 } from '../../../../src/networkdb/node/readiness/obstacles.ts';
 import {
+  limitMsOf,
   seedsObstacle,
   tablesObstacle,
+  wayOutOf,
 } from '../../../../src/networkdb/node/readiness/obstacles.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 
@@ -36,8 +45,17 @@ const NO_DOUBT: SeedsEvidence = {
   dnsCacheMs: 40_000,
 };
 
-function blockersOf(...kinds: BootstrapBlocker['kind'][]): BootstrapBlocker[] {
-  return kinds.map((kind) => ({ kind, text: kind, cure: 'a cure' }));
+const BLOCKERS = {
+  lone: ONLY_SELF,
+  stale: staleAnswer('members', false),
+  minority: { ...silentHost('x', 'unanswered'), isMinority: true },
+  closed: closedPorts('x'),
+  silent: silentHost('x', 'unanswered'),
+  rejected: rejectingSeed({ host: 'x' }, 'another key', false),
+};
+
+function blockersOf(...names: (keyof typeof BLOCKERS)[]): BootstrapBlocker[] {
+  return names.map((name) => ({ ...BLOCKERS[name], text: name, cure: 'a cure' }));
 }
 
 test('each thing that the tables lack hides those that come after it', () => {
@@ -56,7 +74,7 @@ test('each thing that the tables lack hides those that come after it', () => {
   for (const [more, cause, text] of lastToFirst) {
     evidence = { ...evidence, ...more };
     const obstacle = tablesObstacle(evidence);
-    assert.deepEqual([obstacle?.cause, obstacle?.limitMs], [cause, undefined]);
+    assert.deepEqual([obstacle?.cause, limitMsOf(obstacle)], [cause, Infinity]);
     assert.match(obstacle?.text ?? '', text);
   }
 });
@@ -70,11 +88,12 @@ test("a ready member's tables end every wait for tables, except that for the fir
 test('a member asks only a few joining members for their tables, but always a ready one', () => {
   const evidence = { ...SYNCED_ALONE, unasked: ['a', 'b'], askedCount: MAX_OTHERS };
   assert.equal(tablesObstacle(evidence), null);
-  assert.deepEqual(tablesObstacle({ ...evidence, askedCount: MAX_OTHERS - 1 })?.sources, [
-    'a',
-    'b',
-  ]);
-  assert.deepEqual(tablesObstacle({ ...evidence, sources: ['b'] })?.sources, ['b']);
+  const sourcesAt = (more: Partial<TablesEvidence>): readonly string[] | undefined => {
+    const obstacle = tablesObstacle({ ...evidence, ...more });
+    return obstacle?.cause === 'tables' ? obstacle.sources : undefined;
+  };
+  assert.deepEqual(sourcesAt({ askedCount: MAX_OTHERS - 1 }), ['a', 'b']);
+  assert.deepEqual(sourcesAt({ sources: ['b'] }), ['b']);
 });
 
 const HOLDER = {
@@ -87,28 +106,28 @@ const HOLDER = {
 };
 
 test('each doubt about the seeds hides those that come after it', () => {
-  const lastToFirst: [Partial<SeedsEvidence>, string, number | undefined, RegExp][] = [
+  const lastToFirst: [Partial<SeedsEvidence>, string, number, RegExp][] = [
     [{ blockers: blockersOf('lone') }, 'seeds', 4_000, /^lone/],
     [{ blockers: blockersOf('lone', 'stale', 'minority') }, 'seeds', 40_000, /^stale/],
     [{ blockers: blockersOf('stale', 'closed') }, 'seeds', 120_000, /^closed/],
-    [{ silentHolders: [HOLDER] }, 'seeds', undefined, /holder/],
+    [{ silentHolders: [HOLDER] }, 'seeds', Infinity, /holder/],
     [{ blockers: blockersOf('closed', 'silent') }, 'seeds', Infinity, /^silent/],
-    [{ needsCopy: true }, 'seeds', undefined, /^existingNetworks says .*, and silent/],
-    [{ blockers: blockersOf('silent', 'rejected') }, 'refused', undefined, /^rejected/],
+    [{ needsCopy: true }, 'seeds', Infinity, /^existingNetworks says .*, and silent/],
+    [{ blockers: blockersOf('silent', 'rejected') }, 'refused', Infinity, /^rejected/],
   ];
   let evidence = NO_DOUBT;
   assert.equal(seedsObstacle(evidence), null);
   for (const [more, cause, limitMs, text] of lastToFirst) {
     evidence = { ...evidence, ...more };
     const obstacle = seedsObstacle(evidence);
-    assert.deepEqual([obstacle?.cause, obstacle?.limitMs], [cause, limitMs]);
+    assert.deepEqual([obstacle?.cause, limitMsOf(obstacle)], [cause, limitMs]);
     assert.match(obstacle?.text ?? '', text);
   }
 });
 
 test('the way out names the option only where that would shorten the wait', () => {
-  const wayOut = (kind: BootstrapBlocker['kind']): string | undefined =>
-    seedsObstacle({ ...NO_DOUBT, blockers: blockersOf(kind) })?.wayOut;
+  const wayOut = (kind: keyof typeof BLOCKERS): string | undefined =>
+    wayOutOf(seedsObstacle({ ...NO_DOUBT, blockers: blockersOf(kind) }));
   assert.match(wayOut('silent') ?? '', /^a cure; .* to 'ignore'$/);
   assert.equal(wayOut('stale'), 'a cure');
 });

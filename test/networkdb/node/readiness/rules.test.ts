@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { closedPorts, rejectingSeed, silentHost } from '../../../../src/cluster/join/blockers.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
@@ -56,7 +57,7 @@ test('a seed that refuses the node starts its wait for DNS anew', () => {
   cluster.blockers = [STALE];
   sync();
   clock.runFor(CACHE_MS - 2_000);
-  cluster.blockers = [{ ...SILENT, kind: 'rejected' }];
+  cluster.blockers = [rejectingSeed({ host: 'x' }, 'another key', false)];
   clock.runFor(1_000);
   cluster.blockers = [STALE];
   clock.runFor(CACHE_MS - 1_000);
@@ -94,7 +95,7 @@ test('waiting networks share one search of the seeds a second, and are ready as 
 function onSmallerSide(): ReturnType<typeof scene> {
   const it = scene();
   it.cluster.members.set('near', 'ready');
-  it.cluster.blockers = ['x', 'y', 'z'].map((host) => ({ ...SILENT, host, isMute: true }));
+  it.cluster.blockers = ['x', 'y', 'z'].map((host) => silentHost(host, 'unanswered'));
   it.sync({ readySources: ['near'] });
   it.clock.runFor(200_000);
   assert.match(it.standing.reason ?? '', /^more seeds are silent \(x, y, z\) than ready/);
@@ -129,7 +130,7 @@ test('if the other side of a partition shows no member, a node gives it a few se
 
 test('a node that waits for long asks its seeds less often, but every second before it gives up', () => {
   const { clock, cluster, did, standing, sync } = scene();
-  cluster.blockers = [{ ...SILENT, kind: 'closed' }];
+  cluster.blockers = [closedPorts('x')];
   sync();
   clock.runFor(116_500);
   const { searches } = did;

@@ -1,0 +1,213 @@
+import type { BootstrapBlocker } from '../../../cluster/index.ts';
+import type { Address } from '../../../runtime/index.ts';
+import { isExisting } from '../../config.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
+import type { LocalCopy } from './local-copy.ts';
+import type { Obstacle } from './obstacles.ts';
+import { limitMsOf, seedsObstacle, tablesObstacle } from './obstacles.ts';
+import type { Patience } from './seed-wait.ts';
+import { isUnlimited, WaitedTime } from './seed-wait.ts';
+import { silentHolderWait } from './silent-holders.ts';
+import type { Company } from './smaller-side.ts';
+import { SmallerSide } from './smaller-side.ts';
+import type { StandingParts } from './standing-parts.ts';
+import { readySourcesOf, sourcesOf } from './standing-parts.ts';
+import type { Need } from './table-fetch.ts';
+import { TableFetch } from './table-fetch.ts';
+
+/*
+ * A node with a copy of the tables is ready, unless it got that on the smaller side of a partition (`smaller-side.ts`).
+ * One without starts the network once every host of its seeds has answered (`seed-wait.ts`), no failed member may still
+ * hold the entries (`silent-holders.ts`), and nobody has said that the network exists (`existing-network.ts`).
+ * `obstacles.ts` puts these reasons in order.
+ */
+
+/** What lasts from a node's join of a network to its leave. */
+export interface Join {
+  readonly own: OwnAttachment;
+  readonly copy: LocalCopy;
+  /** Whether the call of `joinNetwork()` has said that the network exists. */
+  readonly isCalledExisting: boolean;
+  /** See `Network.lacksTables`. */
+  lacksTables(): boolean;
+  /** Decides anew whether the node is ready. */
+  review(): void;
+}
+
+/** Whether a wait is over. `doubt` is what remains open then, and deserves a warning. */
+export type Verdict =
+  | { readonly isReady: false }
+  | { readonly isReady: true; readonly doubt: string | undefined };
+
+/** One wait of this node to become ready on a network. It gathers the evidence, and says when the wait is over. */
+export class JoinAttempt {
+  readonly since: number;
+  readonly tables: TableFetch;
+  readonly waited: WaitedTime;
+  readonly #parts: StandingParts;
+  readonly #join: Join;
+  readonly #own: OwnAttachment;
+  readonly #smallerSide: SmallerSide;
+
+  constructor(parts: StandingParts, join: Join, need: Need) {
+    const { clock, membership } = parts.state;
+    this.#parts = parts;
+    this.#join = join;
+    this.#own = join.own;
+    this.since = clock.now();
+    this.tables = new TableFetch(parts, join.own, join.copy, need);
+    this.waited = new WaitedTime(membership.readiness);
+    this.#smallerSide = new SmallerSide(parts.state, join.own.network);
+  }
+
+  /** The first reason why this node cannot be ready yet, or null. */
+  get obstacle(): Obstacle | null {
+    return this.#obstacleOfTables() ?? this.#obstacleOfSeeds();
+  }
+
+  /** The answers that this node lacks for a start of the network. */
+  get blockers(): readonly BootstrapBlocker[] {
+    const hasReadyPeer = this.#parts.state.attachments.hasReadyPeerOutside(this.#own.network);
+    return this.#blockers(this.#parts.isAnyReady(), hasReadyPeer);
+  }
+
+  /** Forgets the tables received and the time waited so far. */
+  restart(): void {
+    this.tables.restart();
+    this.waited.restart();
+  }
+
+  /** Decides whether the wait is over, and otherwise asks for the tables that would help. */
+  advance(): Verdict {
+    const { copy } = this.#join;
+    copy.review(() => readySourcesOf(this.#parts.state, this.#own.network));
+    this.tables.askAgainAfterHandOver();
+    const obstacle = this.#probe();
+    const isBlocked = obstacle !== null && !this.waited.hasReached(limitMsOf(obstacle));
+    if (isBlocked || this.tables.asksAgainBeforeStart()) {
+      if (obstacle?.cause === 'tables' && obstacle.sources) this.#fetch(obstacle.sources);
+      return { isReady: false };
+    }
+    const doubt =
+      (obstacle?.cause === 'seeds' ? obstacle.doubt : undefined) ?? this.#doubtOfStart();
+    if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
+    return { isReady: true, doubt };
+  }
+
+  /** Counts a second of waiting. @returns whether an answer of the seeds could end the wait */
+  retry(): boolean {
+    this.tables.retry();
+    if (this.#mayHaveOldCopy) this.#smallerSide.noteSilentHosts(this.#company());
+    const obstacle = this.#probe();
+    const cause = obstacle?.cause;
+    this.waited.add(limitMsOf(obstacle));
+    // Both show that a cluster exists.
+    if (cause === 'refused' || (cause !== 'seeds' && this.tables.readyMembers().length > 0))
+      this.waited.restart();
+    return cause === 'seeds' || cause === 'refused';
+  }
+
+  #fetch(sources: readonly string[]): void {
+    this.tables.request(sources, (sender) => {
+      if (sender !== null) this.#smallerSide.gotTables(sender);
+      this.#join.review();
+    });
+  }
+
+  /** Like `obstacle`, but also asks the silent holders whether they still run. */
+  #probe(): Obstacle | null {
+    this.tables.noteHolders();
+    const ofTables = this.#obstacleOfTables();
+    if (ofTables !== null) return ofTables;
+    const holders = this.#silentHolders();
+    this.tables.noteSilentHolders(holders);
+    this.#parts.silentHolders.probe(holders);
+    return this.#obstacleOfSeeds();
+  }
+
+  #obstacleOfTables(): Obstacle | null {
+    return tablesObstacle(this.tables.evidence(this.#join.lacksTables()));
+  }
+
+  #obstacleOfSeeds(): Obstacle | null {
+    const { copy, isCalledExisting } = this.#join;
+    const silentHolders = this.#silentHolders();
+    if (this.#own.hasCopy !== true) {
+      const isListed = isExisting(this.#parts.state.options.existingNetworks, this.#own.network);
+      const needsCopy = (isCalledExisting || isListed) && !copy.isSaved;
+      const evidence = { blockers: this.blockers, needsCopy, isCalledExisting, silentHolders };
+      return seedsObstacle({ ...evidence, ...this.#patience() });
+    }
+    if (silentHolders.length > 0) return { cause: 'seeds', ...silentHolderWait(silentHolders) };
+    if (!this.#mayHaveOldCopy) return null;
+    return this.#smallerSide.obstacle(this.#company(), this.#patience());
+  }
+
+  /** Whether all that this node has seen of the network is a copy from others, who may have been cut off. */
+  get #mayHaveOldCopy(): boolean {
+    const { hasBeenReady, hasCopy } = this.#own;
+    const isIgnored = this.#parts.state.options.silentSeeds === 'ignore';
+    return hasCopy === true && hasBeenReady !== true && !isIgnored;
+  }
+
+  #company(): Company {
+    const { network } = this.#own;
+    const others = sourcesOf(this.#parts.state, network);
+    return { others, unknown: this.#parts.mayBeOn(network), isServing: this.#parts.isAnyReady() };
+  }
+
+  #blockers(isServing: boolean, hasReadyPeer: boolean): readonly BootstrapBlocker[] {
+    const { membership, nodes, replica } = this.#parts.state;
+    const { network } = this.#own;
+    const isAlone = sourcesOf(this.#parts.state, network).length === 0;
+    const joining = { network, isAlone, isServing };
+    if (isServing || !hasReadyPeer) return membership.readiness.bootstrapBlockers(joining);
+    // A holder's closed port may be a policy that refuses this node.
+    const held = new Set(replica.failureReports.holders(network).map((it) => it.address.host));
+    const hostsOf = (some: readonly Address[]): Set<string> =>
+      new Set(some.map(({ host }) => host).filter((host) => !held.has(host)));
+    const cluster = {
+      liveHosts: hostsOf(nodes.names('active').flatMap((it) => nodes.get(it)?.address ?? [])),
+      endedHosts: hostsOf(replica.failureReports.addresses()),
+    };
+    return membership.readiness.bootstrapBlockers({ ...joining, cluster });
+  }
+
+  /** What remains open if this node, which is not waiting for its seeds, starts the network without its latest entries. */
+  #doubtOfStart(): string | undefined {
+    const { givenUp, silentHolders, state } = this.#parts;
+    if (state.options.silentSeeds === 'ignore') return undefined;
+    if (this.#join.copy.isLatest)
+      return this.#own.hasCopy === true
+        ? undefined
+        : silentHolders.besideFile(this.#own.network).doubt;
+    const blockers = givenUp.size === 0 ? [] : this.#blockers(false, true);
+    const ofSeeds = blockers.find((it) => isUnlimited(it) && givenUp.has(it.text));
+    return silentHolders.doubtOf(this.#own.network) ?? ofSeeds?.text ?? this.#loss();
+  }
+
+  /** The sign that the network had entries, if this node has no copy of them and nobody to wait for. */
+  #loss(): string | undefined {
+    const { hasCopy, hasRefusedWrites, network } = this.#own;
+    // A node without room has raised `WARN_LIMIT`.
+    if (hasCopy === true || this.#join.copy.isSaved || hasRefusedWrites === true) return undefined;
+    if (this.#join.copy.isRecipient && this.#parts.state.replica.liveLasting(network) > 0)
+      return 'it may have been handed only some of the lasting entries';
+    return this.#parts.silentHolders.lossOf(network);
+  }
+
+  #patience(): Patience {
+    const { dnsCacheMs, silentSeeds } = this.#parts.state.options;
+    return { dnsCacheMs, silentSeeds, hasSavedCopy: this.#join.copy.isSaved };
+  }
+
+  /** The failed members whose entries this node would overlook if it started the network. */
+  #silentHolders(): FailedHolder[] {
+    const { silentHolders, state } = this.#parts;
+    const { hasCopy, network } = this.#own;
+    if (state.options.silentSeeds === 'ignore') return [];
+    if (!this.#join.copy.isLatest) return silentHolders.of(network, this.#parts.isAnyReady());
+    return hasCopy === true ? [] : silentHolders.besideFile(network).awaited;
+  }
+}
