@@ -1,7 +1,6 @@
 import { keyFingerprint } from '../../../src/codec/public.ts';
 import type { GossipError } from '../../../src/index.ts';
 import { randomBelow, sample, SeededRandom } from '../../../src/runtime/index.ts';
-import { TODAY } from '../../../testkit/released-program.ts';
 import { KEY_FILE } from '../run/disk.ts';
 import type { Step } from '../run/script.ts';
 import type { Trouble } from './plan.ts';
@@ -77,10 +76,9 @@ class Episode {
       service.check('resolved', !(await service.admits(before)), 'the old key still admits');
     }
     service.check('storable', await service.admits(service.stored), 'the last list is refused');
-    for (const { disk, name, program, typed } of pods) {
+    for (const { disk, name, typed } of pods) {
       const isKept = typed === null || disk.get(KEY_FILE) === typed;
-      const isExcused = program.release !== TODAY && program !== service.newest;
-      service.check('typed', isKept || isExcused, `${name} has overwritten its key file`);
+      service.check('typed', isKept, `${name} has overwritten its key file`);
     }
   }
 
@@ -164,13 +162,10 @@ class Episode {
       await node.sleep(this.#pick([1, 20, 2000]));
       service.store(keys);
     };
-    // The last release has no `save`, and its manual stores the key after the call.
-    const isToday = service.newest.release === TODAY;
     const result = await node.db
-      .rotateKey({ revoke: true, key, ...(isToday && { save }) })
+      .rotateKey({ revoke: true, key, save })
       .catch((error: unknown) => this.#failed(error));
     if (result === null) return;
-    if (!isToday) service.store([key]);
     service.count('keys: revocations');
     this.#promised.push(key);
     const isOurs = result.fingerprint === keyFingerprint(key);
@@ -215,8 +210,6 @@ class Episode {
   /** One member's file is written again with its text, or for a while with that from before the change. */
   async #slip(list: readonly string[], old: string): Promise<void> {
     const service = this.#service;
-    // The last release takes a slip for an order.
-    if (service.isMixed) return;
     const pod = this.#pick(service.pods);
     for (const keys of [this.#pick([list, [old]]), list]) {
       service.type(pod, keys);

@@ -50,10 +50,6 @@ export class Service extends Stage {
     return this.#stored;
   }
 
-  get isMixed(): boolean {
-    return this.#programs.length > 1;
-  }
-
   get isTyped(): boolean {
     return this.way === 'a file' || this.way === 'a read-only file';
   }

@@ -1,4 +1,3 @@
-import { TODAY } from '../../../testkit/released-program.ts';
 import type { Event } from '../history/events.ts';
 import { LASTING, placeText, RETURN_MS } from '../history/events.ts';
 import type { History, Stay } from '../history/history.ts';
@@ -6,7 +5,7 @@ import { during, lastsUntil, peersAt } from '../history/history.ts';
 import { lacks, versionsIn } from './lasting.ts';
 import { isPrivate } from './owned.ts';
 import type { Rule } from './rule.ts';
-import { keep, KNOWN_MS, when } from './rule.ts';
+import { KNOWN_MS, when } from './rule.ts';
 import type { Version } from './versions.ts';
 import { entryIn, holds, versionOf, versionText } from './versions.ts';
 
@@ -94,7 +93,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         } else {
           for (const other of history.staysDuring(asked.network, asked.n, result.n)) {
             const { life } = other;
-            if (wasJoining(history, stay, other, asked)) continue;
+            if (wasJoining(history, other, asked)) continue;
             const isDue = peers.includes(life.name);
             if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
           }
@@ -176,13 +175,13 @@ function* flushesOf(history: History): Generator<[Event<'flushing'>, Event<'flus
 }
 
 /**
- * Whether a member was inside `joinNetwork()` when a flush began. Under faults, and beside 1.9, the flusher may also have
+ * Whether a member was inside `joinNetwork()` when a flush began. Under faults, the flusher may also have
  * missed the end of a join just before.
  */
-function wasJoining(history: History, flusher: Stay, stay: Stay, asked: Event): boolean {
+function wasJoining(history: History, stay: Stay, asked: Event): boolean {
   const [entered] = during(stay, 'entered');
   if (entered === undefined || entered.n > asked.n) return true;
-  const isKnown = history.isCalmAt(stay.entering) && keep(TODAY, flusher.life, stay.life);
+  const isKnown = history.isCalmAt(stay.entering);
   return !isKnown && entered.atMs + KNOWN_MS > asked.atMs;
 }
 

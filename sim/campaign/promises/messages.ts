@@ -1,10 +1,9 @@
-import { TODAY } from '../../../testkit/released-program.ts';
 import type { Event } from '../history/events.ts';
 import { TICKER } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during, listAt, peersAt } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { keep, KNOWN_MS, wasPaused, when } from './rule.ts';
+import { KNOWN_MS, wasPaused, when } from './rule.ts';
 
 /* Promises about channels. */
 
@@ -82,7 +81,7 @@ export const MESSAGE_RULES: readonly Rule[] = [
         if (sender === undefined || isRefused(history, message)) continue;
         for (const [stay] of listenersOf(history, message, Infinity)) {
           const { life } = stay;
-          if (arrivals(message, life) !== undefined || !keep(TODAY, life, sender.life)) continue;
+          if (arrivals(message, life) !== undefined) continue;
           // Members that have only just joined need not know of each other yet.
           if (Math.max(enteredAt(stay), enteredAt(sender)) > message.atMs - KNOWN_MS) continue;
           if ((toldAt.get(life.id) ?? 0) > message.n) continue;

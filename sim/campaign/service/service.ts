@@ -102,7 +102,6 @@ export class Service {
   /** Records the entries that it keeps for the next member of a network. */
   #noteKept(): void {
     const { db, record } = this.caller;
-    // Release 1.9 keeps none.
     const { kept }: Partial<TableStats> = db.node.isOpen ? db.stats().tables : {};
     for (const { network } of kept?.largest ?? [])
       record({ kind: 'kept', network, tables: { [LASTING]: keptEntries(db, network) } });

@@ -49,11 +49,8 @@ export async function claimApart(platform: Platform, { ms }: Step, dice: Dice): 
   const wrong = told.find((it, at) => !due.includes(it) || told.indexOf(it) < at);
   if (wrong !== undefined) platform.breach('claims', `needlessly told ${wrong}`);
   const untold = due.filter((it) => !told.includes(it));
-  // A write that has passed through the store of an earlier release no longer says what its writer had seen.
-  if (untold.length > 0 && third.release === TODAY)
-    platform.breach('claims', `not told ${untold[0]}`);
-  platform.count(`tenants: lost claims told beside ${third.release}`, due.length - untold.length);
-  platform.count(`tenants: lost claims untold beside ${third.release}`, untold.length);
+  if (untold.length > 0) platform.breach('claims', `not told ${untold[0]}`);
+  platform.count(`tenants: lost claims told beside ${third.release}`, due.length);
   for (const host of [loser, ...hosts.slice(2), winner]) {
     platform.forget([host], host === loser ? tenants.filter((it) => !left.includes(it)) : tenants);
     await world.sleep(1_000);

@@ -1,4 +1,3 @@
-import { TODAY } from '../../../testkit/released-program.ts';
 import type { Step } from '../run/script.ts';
 import type { Dice } from './dice.ts';
 import type { Member } from './member.ts';
@@ -7,9 +6,6 @@ import { HUB } from './platform.ts';
 
 /*
  * Tenants that have one member at a time, or none, and move between all replicas but the hubs while faults strike.
- *
- * A member of 1.9 drops the entries when it leaves, and may be ready before a keeper's have arrived. So a tenant leaves
- * it only once the next member has joined, and its own joins are checked when the fault has ended.
  */
 
 const TENANTS = 8;
@@ -45,13 +41,13 @@ export async function moveDuringFaults(
     const [strike, victim] = [dice.oneOf(FAULTS), dice.oneOf([from, to])];
     const fault = world.sleep(dice.oneOf([0, 2, 10, 50])).then(() => strike(platform, victim, ms));
     const [leaveMs, joinMs] = [dice.oneOf([0, 5, 30]), dice.oneOf([0, 5, 30, ms / 2])];
-    const arrived = world.sleep(joinMs).then(() => arrive(platform, to, tenants));
+    const arrived = world.sleep(joinMs).then(() => platform.join([to], tenants, 'moves'));
     // A breach is thrown below, and must not count as unhandled until then.
     arrived.catch(() => undefined);
-    await (from.release === TODAY ? world.sleep(leaveMs) : Promise.all([arrived, fault]));
+    await world.sleep(leaveMs);
     // A frozen process calls nothing.
     if (victim === from && strike === FAULTS[1]) await fault;
-    depart(platform, from, tenants);
+    depart(from, tenants);
     await Promise.all([arrived, fault]);
     await change(platform, to, tenants, dice);
     platform.count('tenants: moves during faults', tenants.length);
@@ -62,8 +58,8 @@ export async function moveDuringFaults(
 
 /** Tenants have no member while every replica is replaced or, if it has a tables file, killed and restarted. */
 export async function deployWhileIdle(platform: Platform, { ms }: Step, dice: Dice): Promise<void> {
-  const [last, tenants] = await addRoamers(platform, dice, TODAY);
-  depart(platform, last, tenants);
+  const [last, tenants] = await addRoamers(platform, dice);
+  depart(last, tenants);
   for (const host of dice.someOf(hostsOf(platform), Infinity)) {
     await platform.world.sleep(NEWS_MS);
     if (host.hasFile && dice.oneOf([true, false])) await platform.restart(host, ms);
@@ -74,7 +70,7 @@ export async function deployWhileIdle(platform: Platform, { ms }: Step, dice: Di
   }
   await platform.world.sleep(NEWS_MS);
   const next = dice.oneOf(hostsOf(platform));
-  await arrive(platform, next, tenants);
+  await platform.join([next], tenants, 'moves');
   platform.count('tenants: deploys while idle');
   await wipe(platform, next, tenants, dice);
 }
@@ -83,13 +79,8 @@ function hostsOf({ members }: Platform): Member[] {
   return members.filter(({ service }) => service !== HUB);
 }
 
-async function addRoamers(
-  platform: Platform,
-  dice: Dice,
-  release?: Member['release'],
-): Promise<[Member, string[]]> {
-  const hosts = hostsOf(platform);
-  const host = dice.oneOf(hosts.filter((it) => it.release === (release ?? it.release)));
+async function addRoamers(platform: Platform, dice: Dice): Promise<[Member, string[]]> {
+  const host = dice.oneOf(hostsOf(platform));
   const tenants = Array.from({ length: TENANTS }, () => platform.newName('roamer'));
   await platform.join([host], tenants);
   for (const tenant of tenants)
@@ -113,37 +104,22 @@ async function change(
   await platform.world.sleep(NEWS_MS);
 }
 
-function depart(platform: Platform, host: Member, tenants: readonly string[]): void {
-  if (host.release !== TODAY) return platform.forget([host], tenants);
+function depart(host: Member, tenants: readonly string[]): void {
   for (const tenant of tenants) host.on(tenant).leave();
 }
 
-async function arrive(platform: Platform, host: Member, tenants: readonly string[]): Promise<void> {
-  if (host.release === TODAY) return platform.join([host], tenants, 'moves');
-  await Promise.all(tenants.map((tenant) => host.node.db.joinNetwork(tenant)));
-  const hasAll = (): boolean => tenants.every((it) => platform.differenceAt(host, it) === null);
-  for (let ms = 0; ms < ARRIVAL_MS && !hasAll(); ms += 100) await platform.world.sleep(100);
-  for (const tenant of tenants) platform.expect('moves', host, tenant);
-}
-
-/** The last member forgets the tenants, and new ones take their names. Release 1.9 would not tell others of the wipe. */
+/** The last member forgets the tenants, and new ones take their names. */
 async function wipe(
   platform: Platform,
   last: Member,
   tenants: string[],
   dice: Dice,
 ): Promise<void> {
-  const current = hostsOf(platform).filter(({ release }) => release === TODAY);
-  const wiper = last.release === TODAY ? last : dice.oneOf(current);
-  if (wiper !== last) {
-    await arrive(platform, wiper, tenants);
-    depart(platform, last, tenants);
-  }
   await platform.world.converge({ withinMs: ARRIVAL_MS });
   await platform.world.sleep(NEWS_MS);
-  platform.wipe(wiper, tenants);
+  platform.wipe(last, tenants);
   await platform.world.sleep(NEWS_MS);
-  const next = dice.oneOf(current);
+  const next = dice.oneOf(hostsOf(platform));
   await platform.join([next], tenants, 'wipes');
   platform.forget([next], tenants);
 }

@@ -24,9 +24,7 @@ const EPISODES = [
 
 export type Episode = (typeof EPISODES)[number];
 
-/** The episodes of `moves.ts`, which an earlier release cannot play alone. */
-const NEED_KEEPERS: readonly Episode[] = ['bounce', 'blackout'];
-/** The episode of `claims.ts`, which needs today's release too. It comes last, with the draws of the first. */
+/** The episode of `claims.ts`, which needs today's release. It comes last, with the draws of the first. */
 const LAST: Episode = 'isolate';
 
 /** The tenants at the start, which seeds take in turn. With 200, a deploy's joins exceed the connections that a member accepts. */
@@ -59,10 +57,7 @@ export function tenantsPlanOf(
   const turn =
     drawn.variant.isAllTenants === true ? drawn.seed - 1 : Math.floor(drawn.seed / TENANTS_EVERY);
   const { releases } = drawn.variant;
-  const hasKeepers = releases === 'today' || releases === 'mixed';
-  const episodes = EPISODES.filter(
-    (it) => it !== LAST && (hasKeepers || !NEED_KEEPERS.includes(it)),
-  );
+  const episodes = EPISODES.filter((it) => it !== LAST);
   const unplayed = [...episodes];
   const steps = episodes.map((_, id): Step => {
     const [kind] = unplayed.splice(below(unplayed.length), 1) as [Episode];
@@ -70,7 +65,8 @@ export function tenantsPlanOf(
     const ms = Math.round(300 * 2 ** (below(61) / 10));
     return { id, kind, node: below(60), other: below(60), key: below(1 << 16), ms };
   });
-  if (hasKeepers) steps.push({ ...(steps[0] as Step), id: steps.length, kind: LAST });
+  if (releases === 'today' || releases === 'mixed')
+    steps.push({ ...(steps[0] as Step), id: steps.length, kind: LAST });
   const faults = [
     ...drawn.faults.filter((fault) => LINK_FAULTS.includes(fault)),
     ...new Set(steps.flatMap((step) => faultOf(step) ?? [])),

@@ -3,7 +3,6 @@ import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { TABLES_FILE } from '../run/disk.ts';
 import { BrokenPromise } from '../run/episodic.ts';
 import type { Program, Release } from '../../../testkit/released-program.ts';
-import { TODAY } from '../../../testkit/released-program.ts';
 import type { Settings } from '../run/settings.ts';
 import type { Contents } from './member.ts';
 import { Member } from './member.ts';
@@ -90,11 +89,7 @@ export class Platform {
     );
     const host = `10.0.1.${number}`;
     const hasFile = service === HUB || service === WORKER || this.#settings.hasDisk;
-    const config: NetworkDBOptions = {
-      ...(hasFile && { tables: { file: TABLES_FILE } }),
-      // An earlier release waits for a frozen replica only with this option.
-      ...(program.release !== TODAY && { silentSeeds: 'wait' }),
-    };
+    const config: NetworkDBOptions = hasFile ? { tables: { file: TABLES_FILE } } : {};
     const join = this.#hosts.size > 0 && [SEEDS];
     this.world.names.set(SEEDS, [...this.#hosts.add(host)]);
     return this.#run(
