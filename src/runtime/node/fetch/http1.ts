@@ -1,9 +1,10 @@
 import { runInThisContext } from 'node:vm';
 
+import { errorText } from '../../host/thrown.ts';
 import { realNow } from '../timers.ts';
 
 /*
- * Node's `fetch` chooses HTTP/2 for `https:`, which puts all calls to an instance on one connection. One bad request then
+ * The `fetch` of Node and Deno chooses HTTP/2 for `https:`, which puts all calls to an instance on one connection. One bad request then
  * fails the others, large answers overfill the connection, and an answer that is broken off can look whole. So requests
  * ask for HTTP/1.1. Only an instance that refuses it in the handshake, before anything was sent, gets HTTP/2.
  */
@@ -24,6 +25,7 @@ interface Handler {
 }
 
 const REFUSED_PROTOCOL = 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL';
+const REFUSED_IN_DENO = 'alert: NoApplicationProtocol';
 /** After this time, an address is offered HTTP/1.1 again, because another instance may have taken it. */
 const REMEMBER_MS = 10_000;
 
@@ -63,6 +65,25 @@ function dispatch(dispatcher: Dispatcher, options: DispatchOptions, handler: Han
       },
     },
   );
+}
+
+/** Does the same in Deno. @param send - sends the request, over HTTP/1.1 unless it may use HTTP/2 */
+export async function preferringHttp1InDeno(
+  url: string,
+  send: (mayUseHttp2: boolean) => Promise<Response>,
+  isStream: boolean,
+): Promise<Response> {
+  const { origin } = new URL(url);
+  if (hasRefused(origin)) return send(true);
+  try {
+    return await send(false);
+  } catch (error) {
+    if (!errorText(error).includes(REFUSED_IN_DENO)) throw error;
+    refusedAt.getOrInsert(origin, realNow());
+    // Deno has begun to read the stream.
+    if (isStream) throw error;
+    return send(true);
+  }
 }
 
 function hasRefused(origin: string): boolean {
