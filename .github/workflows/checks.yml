@@ -30,7 +30,7 @@ jobs:
     outputs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         env:
@@ -57,12 +57,12 @@ jobs:
       matrix:
         step: ${{ fromJSON(needs.list.outputs.steps) }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests build the last release from the history
       - run: git config --global --add safe.directory '*'
       - if: contains(fromJSON('["versions", "interop", "scenarios", "workflows"]'), matrix.step)
-        uses: actions/setup-go@v6
+        uses: actions/setup-go@v7
         with:
           go-version: '1.27'
           cache: false
@@ -72,7 +72,7 @@ jobs:
           apt-get update -q
           apt-get install -y -q --no-install-recommends shellcheck
       - if: matrix.step == 'proxies'
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -87,8 +87,8 @@ jobs:
     runs-on: ${{ vars.KUBERNETES_RUNNER }}
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: .ci/run kubernetes

@@ -17,11 +17,11 @@ jobs:
       image: node:current
       options: --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # a test builds release 1.0 from the history
+          fetch-depth: 0 # a test builds the last release from the history
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
       - run: bash .ci/apt-install etcd-server redis-server nats-server nginx-light postgresql python3
-      - run: npm ci --ignore-scripts
+      - run: npm ci
       - run: npm run test:apps -- --newest

@@ -34,10 +34,10 @@ jobs:
           - name: beside sick members
             options: --seeds 1000 --liveness
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: npm ci

@@ -25,12 +25,12 @@ jobs:
       contents: read
       id-token: write # npm takes this in place of a token, and signs the provenance with it
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
-          node-version: 26 # trusted publishing needs npm 11.5.1 or later
+          node-version: 26
           registry-url: https://registry.npmjs.org
           package-manager-cache: false
       - run: npm ci
@@ -48,8 +48,8 @@ jobs:
       pages: write
       id-token: write
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - id: pages

@@ -1,4 +1,4 @@
-# Runs the README's test command on each operating system, with the oldest supported Node and the newest LTS.
+# Runs the README's test command on each operating system, with the oldest and the newest Node 26.
 name: Systems
 
 on:
@@ -17,12 +17,12 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ['20.19', '26']
+        node: ['26.0', '26']
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
       - run: npm ci

@@ -5,8 +5,6 @@ import { outputOf, temporaryFolder } from './output.ts';
 
 const FILES = ['package.json', 'package-lock.json'];
 const INSTALL = ['ci', '--ignore-scripts', '--omit=optional', '--no-audit', '--no-fund'];
-/** `npm run` passes our `engine-strict` on. A dependency of nats.js asks for Node 22, but runs on 20. */
-const ANY_ENGINE = '--engine-strict=false';
 const LIMIT_MS = 120_000;
 
 /**
@@ -22,7 +20,7 @@ export async function installPackages(what: string, from: string, npm = 'npm'): 
   const folder = temporaryFolder('networkdb-bench-npm-');
   for (const file of FILES) copyFileSync(join(from, file), join(folder, file));
   try {
-    await outputOf(npm, [...INSTALL, ANY_ENGINE], { cwd: folder, timeout: LIMIT_MS });
+    await outputOf(npm, INSTALL, { cwd: folder, timeout: LIMIT_MS });
   } catch (cause) {
     const why = (cause as Error).message;
     const text = `cannot install the npm package ${what} to compare against:\n${why}`;

@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"github.com/armon/go-metrics"
+	"github.com/hashicorp/go-metrics"
 )
 
 // counted keeps what memberlist counts of its traffic in this process.

@@ -3,13 +3,11 @@ module benchmarks
 go 1.27
 
 require (
-	github.com/armon/go-metrics v0.4.1
 	github.com/containerd/log v0.2.0
 	github.com/gogo/protobuf v1.3.2
-	github.com/hashicorp/memberlist v0.6.0
-	github.com/hashicorp/serf v0.10.4
-	github.com/moby/moby/v2 v2.0.0-beta.24
-	github.com/sirupsen/logrus v1.10.2
+	github.com/hashicorp/go-metrics v0.7.0
+	github.com/hashicorp/serf v0.11.0
+	github.com/moby/moby/v2 v2.0.0-beta.28
 )
 
 require (
@@ -19,15 +17,16 @@ require (
 	github.com/hashicorp/errwrap v1.1.0 // indirect
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
 	github.com/hashicorp/go-immutable-radix/v2 v2.1.0 // indirect
-	github.com/hashicorp/go-metrics v0.6.0 // indirect
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // indirect
 	github.com/hashicorp/go-multierror v1.1.1 // indirect
 	github.com/hashicorp/go-sockaddr v1.0.7 // indirect
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/hashicorp/golang-lru/v2 v2.0.7 // indirect
+	github.com/hashicorp/memberlist v0.7.0 // indirect
 	github.com/ishidawataru/sctp v0.0.0-20251114114122-19ddcbc6aae2 // indirect
 	github.com/miekg/dns v1.1.73 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
-	golang.org/x/net v0.59.0 // indirect
-	golang.org/x/sys v0.48.0 // indirect
+	github.com/sirupsen/logrus v1.10.3 // indirect
+	golang.org/x/net v0.61.0 // indirect
+	golang.org/x/sys v0.49.0 // indirect
 )

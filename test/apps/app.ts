@@ -74,8 +74,7 @@ export class App {
     cpSync(source, app.folder, { recursive: true });
     if (IS_NEWEST) unpin(app.folder);
     addAddresses(join(app.folder, 'package-lock.json'));
-    // NestJS has a dependency that asks for a newer Node than it needs here.
-    const flags = ['--ignore-scripts', '--engine-strict=false'];
+    const flags = ['--ignore-scripts'];
     // The Redis drivers that we compare with are late to allow their frameworks' newest releases.
     flags.push(IS_NEWEST ? '--force' : '--prefer-offline');
     await app.run(['npm', 'install', ...flags, tarball]);

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 
 import { IS_NEWEST } from './app.ts';
-import { drivers } from './drivers/main.ts';
+import { drivers, olderDrivers } from './drivers/main.ts';
 import { expressRateLimit } from './express-rate-limit.ts';
 import { expressSlowDown } from './express-slow-down.ts';
 import { fastify } from './fastify.ts';
@@ -35,7 +35,7 @@ import { toolchains } from './toolchains.ts';
  *   npm run test:apps -- nestjs     only those named
  *   npm run test:apps -- --sample   those that every change must pass
  *   npm run test:apps -- --rest     all others, which a release must pass too
- *   npm run test:apps -- --newest   with the newest release of each package; needs the newest Node
+ *   npm run test:apps -- --newest   with the newest release of each package
  */
 
 /** The longest come first, so that none runs alone at the end. Those that compute alternate with those that wait. */
@@ -43,8 +43,8 @@ const APPS = {
   drivers,
   nextjs,
   nestjs,
-  // Its project has no lock file, and its Jest does not run on Node 20.
-  ...(IS_NEWEST ? { 'nest-new': nestNew } : {}),
+  // The first has no lock file, and the second is there for its lock file.
+  ...(IS_NEWEST ? { 'nest-new': nestNew } : { 'older-drivers': olderDrivers }),
   toolchains,
   'sharded-worker': shardedWorker,
   upstreams,

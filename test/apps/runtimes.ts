@@ -9,9 +9,7 @@ import { mainJobBlocks, usesClients } from '../support/repo/main-job.ts';
 import { App, LIMIT_MS } from './app.ts';
 
 const RUNTIMES = {
-  'Node 22': ['node22/bin/node'],
-  'Node 24': ['node24/bin/node'],
-  'Node 26': ['node26/bin/node'],
+  Node: [process.execPath],
   Bun: ['@oven/bun-linux-x64/bin/bun'],
   Deno: ['@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
 };
@@ -19,7 +17,7 @@ const CLI = 'node_modules/networkdb/dist/cli/networkdb.js';
 const COMPILER = resolve('node_modules/typescript-native/bin/tsc');
 const STRICT = '--ignoreConfig --noEmit --strict --skipLibCheck --module nodenext'.split(' ');
 
-/** Uses every entry point on other runtimes, and runs copies of the TypeScript examples without a compiler. */
+/** Uses every entry point on each runtime, and runs copies of the TypeScript examples without a compiler. */
 export async function runtimes(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/runtimes', tarball);
   const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
@@ -27,7 +25,7 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
   if (!hasEtcd)
     t.diagnostic('SKIPPED: networkdb/etcd is only loaded, because etcd is not installed');
   const commandOf = ([path = '', ...flags]: readonly string[]): string[] => [
-    join(app.folder, 'node_modules', path),
+    resolve(app.folder, 'node_modules', path),
     ...flags,
   ];
   for (const [name, runtime] of Object.entries(RUNTIMES)) {
@@ -40,13 +38,12 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
   }
   const backends = app.start([process.execPath, 'calls/backends.mjs']);
   const [, BACKENDS = ''] = await backends.prints(/serving (\S+)\n/, LIMIT_MS);
-  for (const [name, command] of [
-    [`Node ${process.version}`, [process.execPath]] as const,
-    ...Object.entries(RUNTIMES).map(([name, runtime]) => [name, commandOf(runtime)] as const),
-  ]) {
+  for (const [name, runtime] of Object.entries(RUNTIMES)) {
     await t.test(`calls by name work on ${name}, also through ky, tRPC and axios`, async () => {
       const flags = [name === 'Deno' ? '--v8-flags=--expose-gc' : '--expose-gc'];
-      const output = await app.run([...command, ...flags, 'calls/main.mjs'], { BACKENDS });
+      const output = await app.run([...commandOf(runtime), ...flags, 'calls/main.mjs'], {
+        BACKENDS,
+      });
       assert.match(output, /checks have passed/);
     });
   }
@@ -76,22 +73,21 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
     assert.match(await app.run([...command, 'shop'], { NETWORKDB_PORTS }), /start 1/);
   });
   const files = ['--permission', `--allow-fs-read=${app.folder}`, `--allow-fs-write=${app.folder}`];
-  for (const [name, flags] of [
-    ['Node 24', files],
-    ['Node 26', [...files, '--allow-net', '--disable-warning=ExperimentalWarning']],
-  ] as const) {
-    await t.test(`a tables file works under the permission model of ${name}`, async () => {
-      const command = [...commandOf(RUNTIMES[name]), ...flags, 'project.mjs', 'shop'];
-      for (const start of [1, 2]) {
-        const output = await app.run(command, { NETWORKDB_PORTS, NETWORKDB_TABLES_FILE: name });
-        assert.equal(output.trim(), `start ${start}`);
-      }
-    });
-  }
+  await t.test("a tables file works under Node's permission model", async () => {
+    const flags = [...files, '--allow-net', '--disable-warning=ExperimentalWarning'];
+    const command = [process.execPath, ...flags, 'project.mjs', 'shop'];
+    for (const start of [1, 2]) {
+      const output = await app.run(command, {
+        NETWORKDB_PORTS,
+        NETWORKDB_TABLES_FILE: 'permitted',
+      });
+      assert.equal(output.trim(), `start ${start}`);
+    }
+  });
   for (const example of ['feature-flags', 'rolling-restart']) {
     await t.test(`a copy of examples/${example} runs as it is`, async () => {
       cpSync(join('examples', example), join(app.folder, example), { recursive: true });
-      await app.run([...commandOf(RUNTIMES['Node 24']), 'main.ts'], {}, example);
+      await app.run([process.execPath, 'main.ts'], {}, example);
     });
   }
 }

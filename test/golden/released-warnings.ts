@@ -25,13 +25,13 @@ export const DEPEND_ON_TIMING = [
   'WARN_PATH_MTU',
 ];
 
-/** The name under which a build counts a warning. The bundler may have wrapped its line. */
-const COUNTING = /`warnings\.\$\{\s*code\s*\}`/;
+/** The name under which a build counts a warning. It stands in `warn(code, text)`, whose parameters the bundler renames. */
+const COUNTING = /`warnings\.\$\{\s*[\w$]+\s*\}`/;
 
 /** Makes a copy of the build append each warning to a file, whatever logger, listener or bundler a program has. */
 export function recordWarnings(dist: string, file: string): void {
   writeFileSync(file, '');
-  const line = `JSON.stringify({ folder: process.cwd(), code, text }) + '\\n'`;
+  const line = `JSON.stringify({ folder: process.cwd(), code: arguments[0], text: arguments[1] }) + '\\n'`;
   // A program under Node's permission model may not write the file.
   const append = `try { process.getBuiltinModule('node:fs').appendFileSync(${JSON.stringify(file)}, ${line}); } catch {}`;
   const scripts = readdirSync(dist, { recursive: true, encoding: 'utf8' })

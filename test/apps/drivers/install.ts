@@ -8,15 +8,22 @@ import { App } from '../app.ts';
 /** The compiler of this repository. */
 export const TSC = [process.execPath, resolve('node_modules/typescript-native/bin/tsc')];
 
-const DRIVERS = ['examples/drivers', 'examples/caches/keyv-store.ts'];
+const DRIVERS = 'examples/drivers';
+const PROGRAMS = 'test/apps/drivers/package';
 
-/** Installs the real frameworks with their Redis drivers, and copies our drivers beside them as a user would. */
+/**
+ * Installs the real frameworks with their Redis drivers, and copies our drivers beside them as a user would.
+ *
+ * @param versions - the folder whose lock file says which frameworks
+ */
 export async function installDrivers(
   t: Parameters<typeof App.install>[0],
   tarball: string,
+  versions = PROGRAMS,
 ): Promise<App> {
-  const app = await App.install(t, 'test/apps/drivers/package', tarball);
-  for (const path of DRIVERS) cpSync(path, join(app.folder, path), { recursive: true });
+  const app = await App.install(t, versions, tarball);
+  cpSync(PROGRAMS, app.folder, { recursive: true, force: false });
+  cpSync(DRIVERS, join(app.folder, DRIVERS), { recursive: true });
   // The test installs the benchmark's worker too, so that CI checks its types.
   for (const path of ['orders.ts', 'package/worker.ts'])
     cpSync(join('benchmarks/drivers', path), join(app.folder, basename(path)));
@@ -28,7 +35,7 @@ export function installReleased(app: App): string {
   const folder = join(app.folder, 'released');
   cpSync(join(app.folder, 'dist'), folder, { recursive: true });
   cpSync(releaseFolder(LAST_RELEASE), join(folder, 'node_modules/networkdb'), { recursive: true });
-  extractRelease(LAST_RELEASE, DRIVERS, folder);
+  extractRelease(LAST_RELEASE, [DRIVERS], folder);
   for (const path of globSync(join(folder, 'examples/**/*.ts')))
     writeFileSync(path.replace(/ts$/, 'js'), stripTypeScriptTypes(readFileSync(path, 'utf8')));
   return folder;

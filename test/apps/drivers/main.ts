@@ -3,11 +3,13 @@ import type { TestContext } from 'node:test';
 
 import { brokerVersion, startNats, startRedis } from '../../../benchmarks/brokers/server.ts';
 import { hasRelease, LAST_RELEASE } from '../../../testkit/released.ts';
+import type { App } from '../app.ts';
 import { IS_NEWEST } from '../app.ts';
 import { COMPARISONS } from './comparisons.ts';
 import { installDrivers, installReleased, TSC } from './install.ts';
 import { lint } from './lint.ts';
 import { runPrograms, savePrograms } from './pages.ts';
+import type { Trio } from './replica.ts';
 import { startTrio } from './replica.ts';
 import { besideCrashLoop, besideFrozen } from './sick.ts';
 import {
@@ -24,15 +26,15 @@ import {
 /**
  * Runs our drivers in their real frameworks, beside the Redis drivers that they replace. The answers must agree, apart from
  * the differences that the manual lists. It needs `redis-server` and `nats-server`.
+ *
+ * @returns the replicas with our drivers, which still run
  */
-export async function drivers(t: TestContext, tarball: string): Promise<void> {
+async function compare(t: TestContext, app: App): Promise<Trio> {
   t.diagnostic(await brokerVersion('redis'));
   const redis = await startRedis();
   t.after(redis.stop);
-  const app = await installDrivers(t, tarball);
   savePrograms(app);
   await app.run(TSC);
-  await app.run([...TSC, '-p', 'tsconfig.next.json']);
 
   await t.test(
     "the Nest transport keeps the contracts of Nest's own for Redis and NATS",
@@ -86,6 +88,33 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
         assert.deepEqual(await each.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
     },
   );
+  await t.test('the Keyv store passes @keyv/test-suite', async (t) => {
+    const output = await app.run([
+      'node_modules/.bin/vitest',
+      'run',
+      'keyv.spec.ts',
+      '--testTimeout=60000',
+    ]);
+    t.diagnostic(/\d+ passed .*\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output));
+  });
+  return ours;
+}
+
+/** The drivers also serve NestJS 11, Keyv 5, GraphQL 16, Moleculer 0.14 and OpenTelemetry's SDK 2. */
+export async function olderDrivers(t: TestContext, tarball: string): Promise<void> {
+  const app = await installDrivers(t, tarball, 'test/apps/drivers/older');
+  const ours = await compare(t, app);
+  await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
+  await runPrograms(t, app);
+  await t.test("a call keeps its trace with OpenTelemetry's SDK 2", async () => {
+    await app.run([process.execPath, 'traced-call.mjs']);
+  });
+}
+
+/** Compares the drivers in the latest frameworks, and takes them through deploys and faults. */
+export async function drivers(t: TestContext, tarball: string): Promise<void> {
+  const app = await installDrivers(t, tarball);
+  const ours = await compare(t, app);
   await t.test('a GraphQL trigger may be a number', async () => {
     assert.equal(await ours.a.do('graphql.echo', 7), 'echo');
   });
@@ -114,13 +143,9 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
 
   const skip = !hasRelease(LAST_RELEASE) && 'SKIPPED: the git history lacks the last release';
   const upgraded = await startTrio(app, skip ? {} : { FOLDER: installReleased(app) });
-  await t.test(
-    'a rolling deploy replaces the last release and its copied drivers without a loss',
-    { skip },
-    async (t) => {
-      t.diagnostic(`${await deploy(app, upgraded)} turns`);
-    },
-  );
+  await t.test('a rolling deploy replaces the last release without a loss', { skip }, async (t) => {
+    t.diagnostic(`${await deploy(app, upgraded)} turns`);
+  });
   await t.test('every driver works under load beside a frozen replica', async (t) => {
     t.diagnostic(await besideFrozen(upgraded));
   });
@@ -141,15 +166,6 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await Promise.all(Object.values(streaming).map(({ child }) => child.stop()));
 
   await runPrograms(t, app);
-  await t.test('the Keyv store passes @keyv/test-suite', async (t) => {
-    const output = await app.run([
-      'node_modules/.bin/vitest',
-      'run',
-      'keyv.spec.ts',
-      '--testTimeout=60000',
-    ]);
-    t.diagnostic(/\d+ passed .*\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output));
-  });
   // A type assertion that the locked versions need can be a finding with newer ones.
   if (!IS_NEWEST) await t.test("the drivers pass this repository's lint rules", () => lint(app));
 }

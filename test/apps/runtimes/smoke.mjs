@@ -7,10 +7,11 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { trace } from '@opentelemetry/api';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { json, NetworkDB } from 'networkdb';
 import { Server } from 'socket.io';
 import { WebSocket, WebSocketServer } from 'ws';
+
+import { registerTracing } from './tracing.mjs';
 
 /* Does one real thing with every entry point, on whichever runtime runs this file. */
 
@@ -177,7 +178,7 @@ const CHECKS = {
     assert.equal((await next).value, 'hello');
   },
   async './opentelemetry'({ instrument }) {
-    new NodeTracerProvider().register();
+    registerTracing();
     const ends = [a, b].map(instrument);
     const traceId = () => trace.getActiveSpan().spanContext().traceId;
     const [here, there] = networks.map((network) => network.channel('traced', json()));

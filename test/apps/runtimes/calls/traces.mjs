@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 
 import { context, propagation, trace } from '@opentelemetry/api';
 import { UndiciInstrumentation } from '@opentelemetry/instrumentation-undici';
-import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 
+import { registerTracing } from '../tracing.mjs';
 import { IDS, serviceOf } from './services.mjs';
 
 /* Each try belongs to the trace of its own caller, also beside other callers. */
 
-new NodeTracerProvider().register();
+registerTracing();
 
 function inTraces(call) {
   const tracer = trace.getTracer('calls');

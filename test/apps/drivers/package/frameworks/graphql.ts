@@ -7,8 +7,8 @@ import type { PubSubEngine } from 'graphql-subscriptions';
 import { createClient } from 'graphql-ws';
 import { useServer } from 'graphql-ws/use/ws';
 import { WebSocket, WebSocketServer } from 'ws';
+import { NetworkPubSub } from 'networkdb/graphql-subscriptions';
 
-import { NetworkPubSub } from '../examples/drivers/graphql-pubsub.ts';
 import type { Host } from '../host.ts';
 import { HOST } from '../host.ts';
 

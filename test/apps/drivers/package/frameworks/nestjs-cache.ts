@@ -2,8 +2,8 @@ import type { Cache } from '@nestjs/cache-manager';
 import { CACHE_MANAGER, CacheInterceptor, CacheModule } from '@nestjs/cache-manager';
 import { Controller, Get, Module, UseInterceptors } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
+import { NetworkStore } from 'networkdb/keyv';
 
-import { NetworkStore } from '../examples/caches/keyv-store.ts';
 import type { Host } from '../host.ts';
 import { HOST } from '../host.ts';
 

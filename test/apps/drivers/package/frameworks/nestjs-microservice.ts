@@ -26,8 +26,8 @@ import {
   throwError,
   timeout,
 } from 'rxjs';
+import { NetworkClient, NetworkServer } from 'networkdb/nestjs';
 
-import { NetworkClient, NetworkServer } from '../examples/drivers/nestjs-transport.ts';
 import type { Host } from '../host.ts';
 import { HOST } from '../host.ts';
 

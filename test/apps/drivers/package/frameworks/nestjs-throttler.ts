@@ -5,8 +5,8 @@ import { Controller, Get, Module, UseGuards } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { Throttle, ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler';
 import { rateLimiter } from 'networkdb/rate-limit';
+import { NetworkThrottlerStorage } from 'networkdb/nestjs-throttler';
 
-import { NetworkThrottlerStorage } from '../examples/drivers/nestjs-throttler.ts';
 import type { Host } from '../host.ts';
 import { HOST, LONG_TTL_MS } from '../host.ts';
 

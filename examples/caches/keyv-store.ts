@@ -1,1 +1,0 @@
-export { NetworkStore } from 'networkdb/keyv';

@@ -1,1 +1,0 @@
-export { NetworkPubSub } from 'networkdb/graphql-subscriptions';

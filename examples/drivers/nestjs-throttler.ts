@@ -1,1 +1,0 @@
-export { NetworkThrottlerStorage } from 'networkdb/nestjs-throttler';

@@ -1,1 +1,0 @@
-export { NetworkClient, NetworkServer } from 'networkdb/nestjs';
