@@ -82,8 +82,7 @@ export class WarningThrottle {
   /** Like `isDue`, but returns the number of reports suppressed since the last one, or null if not due. */
   admit(kind: string, subject: string): number | null {
     const now = this.#clock.now();
-    const subjects = this.#reports.get(kind) ?? new Map<string, Report>();
-    this.#reports.set(kind, subjects);
+    const subjects = this.#reports.getOrInsert(kind, new Map());
     const last = subjects.get(subject);
     if (last !== undefined && now - last.at < THROTTLE_MS) {
       last.repeated += 1;

@@ -161,7 +161,5 @@ export function peersAt(stay: Stay, n: number): readonly string[] {
 
 /** The list under a key, which is created if it is missing. */
 export function listAt<Key, Item>(map: Map<Key, Item[]>, key: Key): Item[] {
-  let list = map.get(key);
-  if (list === undefined) map.set(key, (list = []));
-  return list;
+  return map.getOrInsert(key, []);
 }

@@ -77,7 +77,7 @@ export class Machine {
     if (replicas.length === 0) for (const worker of fresh) worker.setFlag(name);
     this.workers.push(...fresh);
     for (const { port } of fresh.map(({ db }) => db.localMember))
-      this.#tenants.set(port, (this.#tenants.get(port) ?? new Set<string>()).add(name));
+      this.#tenants.getOrInsert(port, new Set()).add(name);
     if (paused.length > 0) this.count('host: starts beside a paused replica');
   }
 

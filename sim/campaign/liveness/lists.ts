@@ -40,8 +40,7 @@ export class Lists {
 
   #note(what: string, isWrong: boolean, steps = 1): void {
     if (!isWrong) return void this.#wrongSince.delete(what);
-    const since = this.#wrongSince.get(what) ?? this.#cluster.fleet.world.now;
-    this.#wrongSince.set(what, since);
+    const since = this.#wrongSince.getOrInsert(what, this.#cluster.fleet.world.now);
     this.#referee.waited({ duty: 'lists', what, needsEverybody: false, steps }, since);
   }
 }

@@ -77,8 +77,7 @@ export class Member {
     const text = new TextDecoder();
     for await (const change of this.node.db.watch({ network: '', table: TABLE, local: true })) {
       if (!('owner' in change)) continue;
-      const contents = this.watched.get(change.network) ?? new Map<string, string>();
-      this.watched.set(change.network, contents);
+      const contents = this.watched.getOrInsert(change.network, new Map());
       if (change.kind === 'delete') contents.delete(change.key);
       else contents.set(change.key, text.decode(change.value));
     }

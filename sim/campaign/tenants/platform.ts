@@ -137,8 +137,7 @@ export class Platform {
 
   /** Writes an entry, or deletes it if the value is null. No two members write one key without a flush between. */
   write(member: Member, network: string, key: string, value: string | null): void {
-    const written = this.#written.get(network) ?? new Map<string, string>();
-    this.#written.set(network, written);
+    const written = this.#written.getOrInsert(network, new Map());
     if (value === null) {
       member.settingsOf(network).delete(key, { ifPresent: true });
       written.delete(key);

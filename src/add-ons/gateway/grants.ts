@@ -1,12 +1,6 @@
 import type { LocalNode } from '../../networkdb/index.ts';
 import type { Logger } from '../../runtime/index.ts';
-import {
-  failureLogger,
-  isWellFormed,
-  utf8Length,
-  WarningThrottle,
-  withMessage,
-} from '../../runtime/index.ts';
+import { failureLogger, utf8Length, WarningThrottle, withMessage } from '../../runtime/index.ts';
 import type { Credentials } from './messages.ts';
 
 /** An agent's id, and until when its token is good. */
@@ -87,7 +81,7 @@ export class Authorizer<Request> {
 
 /** Whether the value can be an agent's id. */
 export function isId(id: unknown): id is string {
-  const isText = typeof id === 'string' && id !== '' && !id.includes('/') && isWellFormed(id);
+  const isText = typeof id === 'string' && id !== '' && !id.includes('/') && id.isWellFormed();
   return isText && utf8Length(id) <= MAX_ID_BYTES;
 }
 

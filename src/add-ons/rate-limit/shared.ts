@@ -34,8 +34,7 @@ export function share(
 ): Shared {
   const channel = `${kind}:${windowMs}:${name}`;
   const key = JSON.stringify([network.name, channel]);
-  const open = byNode.get(network.node) ?? new Map<string, Shared & { users: Set<object> }>();
-  byNode.set(network.node, open);
+  const open = byNode.getOrInsert(network.node, new Map());
   let shared = open.get(key);
   if (shared?.exchange.isOpen !== true) {
     const windows = new Windows(network.node.clock, windowMs, maxKeys);

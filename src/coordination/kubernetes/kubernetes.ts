@@ -190,8 +190,8 @@ export class Kubernetes implements AsyncDisposable {
     candidacy: Candidacy,
     signal: AbortSignal,
   ): AsyncGenerator<HeldTerm, void, undefined> {
-    let end = (): void => undefined;
-    const loop = { ended: new Promise<void>((resolve) => (end = resolve)), ttlMs: candidacy.ttlMs };
+    const { promise: ended, resolve: end }: PromiseWithResolvers<void> = Promise.withResolvers();
+    const loop = { ended, ttlMs: candidacy.ttlMs };
     this.#loops.add(loop);
     const { office, wait } = candidacy;
     const observer = wait?.isLimited === true ? this.#sightings.of(office) : undefined;

@@ -1,11 +1,11 @@
-import { isWellFormed, StateError, Validator } from '../../runtime/index.ts';
+import { StateError, Validator } from '../../runtime/index.ts';
 
 export const DEFAULT_TTL_MS = 15_000;
 export const MIN_TTL_MS = 2_000;
 
 /** @throws StateError with `ERR_ARGUMENT_INVALID` */
 export function checkName(argument: string, value: unknown, hint = ''): asserts value is string {
-  if (typeof value === 'string' && value !== '' && isWellFormed(value)) return;
+  if (typeof value === 'string' && value !== '' && value.isWellFormed()) return;
   const text = `${argument} must be a non-empty string${hint}`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument, value });
 }

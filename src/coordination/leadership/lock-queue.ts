@@ -55,8 +55,7 @@ export class LockQueue {
   ): AsyncGenerator<T, void, undefined> {
     const { signal, end } = this.#tasks.begin(outer);
     const queue = this.#queues.get(name) ?? new Map<() => void, LockWait | undefined>();
-    const { promise: turn, resolve } = Promise.withResolvers<undefined>();
-    const goOn = (): void => resolve(undefined);
+    const { promise: turn, resolve: goOn }: PromiseWithResolvers<void> = Promise.withResolvers();
     const leave = (): void => {
       if (!queue.delete(goOn)) return;
       const [next] = queue.keys();

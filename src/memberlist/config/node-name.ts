@@ -1,6 +1,6 @@
 import { toHex } from '../../codec/index.ts';
 import type { Entropy } from '../../runtime/index.ts';
-import { isWellFormed, utf8Length } from '../../runtime/index.ts';
+import { utf8Length } from '../../runtime/index.ts';
 import type { Rule } from '../../runtime/index.ts';
 import { rule } from '../../runtime/index.ts';
 
@@ -23,7 +23,7 @@ export function randomNodeName(entropy: Entropy): string {
  * Such names are hard to type and unsafe to print in a terminal.
  */
 export function isNodeName(name: unknown): name is string {
-  if (typeof name !== 'string' || name === '' || !isWellFormed(name)) return false;
+  if (typeof name !== 'string' || name === '' || !name.isWellFormed()) return false;
   return name === name.trim() && !UNPRINTABLE.test(name) && utf8Length(name) <= MAX_NAME_BYTES;
 }
 

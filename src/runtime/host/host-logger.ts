@@ -1,4 +1,4 @@
-import { inspect, types } from 'node:util';
+import { inspect } from 'node:util';
 
 import { fieldsWithoutKeys, withoutKeys } from '../key-text.ts';
 import type { LogFields, Logger } from '../logger.ts';
@@ -151,7 +151,7 @@ function mapValues(
 function printableValue(value: unknown): unknown {
   if (typeof value === 'string') return printable(value);
   // Loggers do not know an error of another realm, as under Jest, and pino writes to each error that it prints.
-  if (types.isNativeError(value) && !(value instanceof Error && Object.isExtensible(value)))
+  if (Error.isError(value) && !(value instanceof Error && Object.isExtensible(value)))
     return withoutProperties(value);
   return Array.isArray(value) ? value.map(printableValue) : value;
 }

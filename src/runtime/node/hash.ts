@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 
 /** An incremental hash. */
 export interface RunningHash {
@@ -10,16 +10,16 @@ export interface RunningHash {
 
 /** Creates an incremental SHA-256 hash. */
 export function nodeSha256(): RunningHash {
-  const hash = createHash('sha256');
+  const running = createHash('sha256');
   return {
     update: (piece) => {
-      hash.update(piece);
+      running.update(piece);
     },
-    digest: () => hash.copy().digest('hex'),
+    digest: () => running.copy().digest('hex'),
   };
 }
 
 /** The SHA-256 digest of a text. */
 export function nodeDigest(text: string, encoding: 'hex' | 'base64url'): string {
-  return createHash('sha256').update(text).digest(encoding);
+  return hash('sha256', text, encoding);
 }

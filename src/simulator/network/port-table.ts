@@ -33,9 +33,7 @@ export class PortTable<Endpoint> {
 
   /** The marker sockets that the processes of a host hold for their ports. */
   markerSocketsOf(host: string): Set<string> {
-    const markerSockets = this.#markerSockets.get(host) ?? new Set<string>();
-    this.#markerSockets.set(host, markerSockets);
-    return markerSockets;
+    return this.#markerSockets.getOrInsert(host, new Set());
   }
 
   find(host: string, port: number): Endpoint | undefined {

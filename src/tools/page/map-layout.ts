@@ -44,8 +44,7 @@ export function layOut(boxCount: number, links: readonly Link[]): Layout {
     const between: Place[] = [];
     for (let column = left.column + 1; column < right.column; column += 1) {
       const key = `${to} ${column}`;
-      const lane = shared.get(key) ?? placeIn(column, LANE_HEIGHT);
-      shared.set(key, lane);
+      const lane = shared.getOrInsertComputed(key, () => placeIn(column, LANE_HEIGHT));
       between.push(lane);
     }
     if (from !== to) join([left, ...between, right]);

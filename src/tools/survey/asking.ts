@@ -22,14 +22,9 @@ export async function collect<Line extends AnswerLine = AnswerLine>(
   return lines;
 }
 
-/** Groups items by a key, in the order of their first appearance. */
+/** `Map.groupBy()`, with a type that says that no group is empty. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
-  const groups = new Map<K, [T, ...T[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
-  }
-  return groups;
+  return Map.groupBy(items, keyOf) as Map<K, [T, ...T[]]>;
 }
 
 /** Joins names for a sentence, and cuts a long list. */

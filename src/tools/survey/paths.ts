@@ -45,8 +45,7 @@ export class Probes {
   async run(routes: readonly Route[], width: number): Promise<void> {
     const able = routes.filter(([from, to]) => from.status !== null && from !== to);
     await mapSome([...groupBy(able, ([from]) => from)], width, async ([{ name, via }, own]) => {
-      const trials = this.#trials.get(name) ?? new Map<string, Trial | null>();
-      this.#trials.set(name, trials);
+      const trials = this.#trials.getOrInsert(name, new Map());
       const members = [...new Set(own.map(([, to]) => to.name))].filter((to) => !trials.has(to));
       if (members.length === 0) return;
       for (const to of members) trials.set(to, null);

@@ -155,8 +155,7 @@ export class Surveyor {
   /** @param hasList - whether the caller has a list already, so that the time for slow seeds runs from the start */
   async #fetch(addresses: readonly Address[], hasList = false): Promise<Fetched> {
     const lists: (MemberList | undefined)[] = [];
-    let goOn = (): void => undefined;
-    const isLate = new Promise<void>((resolve) => (goOn = resolve));
+    const { promise: isLate, resolve: goOn }: PromiseWithResolvers<void> = Promise.withResolvers();
     const startGrace = (): Promise<void> => this.client.pause(GRACE_MS).then(goOn, goOn);
     let grace = hasList ? startGrace() : undefined;
     const all = Promise.all(

@@ -228,9 +228,7 @@ export class InteropCluster {
   /** Returns the model of a table's live entries. Scenarios record their writes in it. */
   expected(network: string, table: string): Map<string, string> {
     const name = JSON.stringify([network, table]);
-    const entries = this.#entries.get(name) ?? new Map<string, string>();
-    this.#entries.set(name, entries);
-    return entries;
+    return this.#entries.getOrInsert(name, new Map());
   }
 
   /**

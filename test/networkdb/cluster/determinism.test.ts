@@ -91,9 +91,7 @@ const RUNS = new Map<number, Promise<Trace>>();
 
 /** The first run of a seed, shared by the tests. */
 async function firstRun(seed: number): Promise<Trace> {
-  const run = RUNS.get(seed) ?? liveThrough(seed);
-  RUNS.set(seed, run);
-  return run;
+  return RUNS.getOrInsertComputed(seed, () => liveThrough(seed));
 }
 
 slow('the same seed gives the same packets at the same times, and the same outcome', async () => {

@@ -22,8 +22,7 @@ export class ChangeTrace {
   /** @param key - null if some member may hide the table's keys */
   add(table: string, key: string | null, outcome: Outcome): void {
     const id = `${outcome} ${table}`;
-    const group = this.#groups.get(id) ?? { table, outcome, count: 0, keys: [] };
-    this.#groups.set(id, group);
+    const group = this.#groups.getOrInsert(id, { table, outcome, count: 0, keys: [] });
     this.#count += 1;
     group.count += 1;
     if (key !== null && group.keys.length < MAX_KEYS) group.keys.push(key);

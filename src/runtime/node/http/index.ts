@@ -1,4 +1,4 @@
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { hash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import type { RequestListener } from 'node:http';
 import { createServer } from 'node:http';
@@ -23,7 +23,7 @@ export async function servePrivately(
   listener: RequestListener,
 ): Promise<PrivateServer> {
   const folder = `/${randomBytes(16).toString('hex')}/`;
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+  const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
   const server = createServer((request, response) => {
     const start = (request.url ?? '').slice(0, folder.length);
     if (timingSafeEqual(digest(start), digest(folder))) return listener(request, response);

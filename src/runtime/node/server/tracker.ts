@@ -35,9 +35,7 @@ const trackers = new WeakMap<Server, Tracker>();
 
 /** Returns a server's tracker. The first call starts it. */
 export function trackerOf(server: Server): Tracker {
-  const tracker = trackers.get(server) ?? new Tracker(server);
-  trackers.set(server, tracker);
-  return tracker;
+  return trackers.getOrInsertComputed(server, () => new Tracker(server));
 }
 
 /** Whether it is a server of `node:http2`, with or without TLS. */

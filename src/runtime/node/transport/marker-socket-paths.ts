@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { lstatSync, mkdirSync, rmSync } from 'node:fs';
 
 /** Where a system keeps the local sockets that serve as marker sockets. Both functions throw if the system refuses. */
@@ -50,5 +50,5 @@ function namedPipe(name: string): string {
 
 /** Gives any name a length and an alphabet that every system accepts. */
 function digestOf(name: string): string {
-  return createHash('sha256').update(name).digest('hex').slice(0, 32);
+  return hash('sha256', name).slice(0, 32);
 }

@@ -10,8 +10,7 @@ import { memberOf, withMembers } from '../spread/outboxes/members.ts';
 const handlers = new WeakMap<NetworkDB, ReturnType<typeof diagnostics>>();
 
 function readiness(db: NetworkDB): number {
-  const handler = handlers.get(db) ?? diagnostics(db);
-  handlers.set(db, handler);
+  const handler = handlers.getOrInsertComputed(db, () => diagnostics(db));
   let status = 0;
   const response = { writeHead: (code: number) => (status = code), end: () => undefined };
   handler({ method: 'GET', url: '/ready', headers: {}, socket: {} }, response);
