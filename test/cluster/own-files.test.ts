@@ -1,7 +1,6 @@
 // The key file and the peers file on a volume with fixed modes, such as SMB.
 import assert from 'node:assert/strict';
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
@@ -10,6 +9,7 @@ import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 import { SmallVolume } from '../support/small-volume.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 const KEY = '07'.repeat(32);
 
@@ -47,8 +47,7 @@ test(
   'a key file and a peers file that every user can write to are read only with tables.trustVolume',
   NEEDS_UNIX,
   async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
-    t.after(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder(t);
     const exposed = (name: string, text: string): string => {
       writeFileSync(join(folder, name), text);
       chmodSync(join(folder, name), 0o777);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { followKeys, keysOfText, readKeys } from '../../examples/docker-swarm-watch/keys.ts';
 import type { EndpointRecord, PeerRecord } from '../../examples/docker-swarm-watch/records.ts';
 import { endpointText, networkText } from '../../examples/docker-swarm-watch/table-text.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /*
  * Input and output of the swarm watcher.
@@ -43,8 +43,7 @@ test('after rotations and a restart, all active keys are read and one of them is
 });
 
 test('a key file is reread when it grows and ignored when deleted or emptied', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'keys-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, 'keys');
   let changes = 0;
   const write = (text: string): void => {

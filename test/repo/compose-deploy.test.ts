@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /* Which containers the example's deploy removes. A script stands in for Docker. */
 
@@ -24,8 +24,7 @@ const CASES = [
 
 for (const { name, old, up, gone } of CASES) {
   test(`deploy.mjs ${name}`, { skip: process.platform === 'win32' }, (t) => {
-    const home = mkdtempSync(join(tmpdir(), 'networkdb-deploy-'));
-    t.after(() => rmSync(home, { recursive: true }));
+    const home = temporaryFolder(t);
     writeFileSync(join(home, 'docker'), DOCKER, { mode: 0o755 });
     const env = { PATH: home, HOME: home, CONTAINERS: old, UP: `${up}` };
     const { status } = spawnSync(process.execPath, ['examples/service/deploy.mjs'], { env });

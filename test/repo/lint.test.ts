@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempDisposableSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
@@ -30,26 +30,23 @@ const SETTINGS = [
 
 /** Lints files of samples in a folder with this repository's settings, and compares the findings. */
 function assertFindings(files: Readonly<Record<string, readonly Sample[]>>): void {
-  const home = mkdtempSync(join(tmpdir(), 'networkdb-lint-'));
-  try {
-    for (const path of SETTINGS) cpSync(path, join(home, path));
-    const expected = Object.entries(files).flatMap(([path, samples]) => {
-      mkdirSync(dirname(join(home, path)), { recursive: true });
-      writeFileSync(join(home, path), samples.map(([code]) => `${code}\n`).join(''));
-      return samples.flatMap(([, rule], at) => (rule ? `${path}:${at + 1} ${rule}` : []));
-    });
-    symlinkSync(resolve('node_modules'), join(home, 'node_modules'), 'junction');
-    const args = [resolve('node_modules/oxlint/bin/oxlint'), '-f', 'json', ...Object.keys(files)];
-    const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: home, encoding: 'utf8' });
-    assert.match(stdout, /^{/, stdout + stderr);
-    const found = (JSON.parse(stdout) as { diagnostics: Finding[] }).diagnostics.map(
-      ({ code = 'directive', filename, labels }) =>
-        `${filename.replaceAll('\\', '/')}:${labels[0]!.span.line} ${code.replace(/.*\(|\)/g, '')}`,
-    );
-    assert.deepEqual(found.sort(), expected.sort());
-  } finally {
-    rmSync(home, { recursive: true, force: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'networkdb-lint-'));
+  const home = temporary.path;
+  for (const path of SETTINGS) cpSync(path, join(home, path));
+  const expected = Object.entries(files).flatMap(([path, samples]) => {
+    mkdirSync(dirname(join(home, path)), { recursive: true });
+    writeFileSync(join(home, path), samples.map(([code]) => `${code}\n`).join(''));
+    return samples.flatMap(([, rule], at) => (rule ? `${path}:${at + 1} ${rule}` : []));
+  });
+  symlinkSync(resolve('node_modules'), join(home, 'node_modules'), 'junction');
+  const args = [resolve('node_modules/oxlint/bin/oxlint'), '-f', 'json', ...Object.keys(files)];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: home, encoding: 'utf8' });
+  assert.match(stdout, /^{/, stdout + stderr);
+  const found = (JSON.parse(stdout) as { diagnostics: Finding[] }).diagnostics.map(
+    ({ code = 'directive', filename, labels }) =>
+      `${filename.replaceAll('\\', '/')}:${labels[0]!.span.line} ${code.replace(/.*\(|\)/g, '')}`,
+  );
+  assert.deepEqual(found.sort(), expected.sort());
 }
 
 slow('lint refuses ambient time, randomness and sockets, except in the adapters', () => {

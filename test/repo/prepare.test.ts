@@ -5,9 +5,8 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readFileSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,19 +18,16 @@ const BUILD = `node -e "fs.writeFileSync('built', process.env.npm_lifecycle_even
 
 /** Returns the build that the script starts when an npm command runs it as a hook. */
 function builds(command: string, hook: string, hasTools: boolean): string | null {
-  const folder = mkdtempSync(join(tmpdir(), 'prepare-'));
-  try {
-    cpSync('scripts/prepare.js', join(folder, 'scripts/prepare.js'));
-    const manifest = { type: 'module', scripts: { build: BUILD } };
-    writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
-    if (hasTools) mkdirSync(join(folder, 'node_modules/tsdown'), { recursive: true });
-    const env = { ...process.env, npm_command: command, npm_lifecycle_event: hook };
-    execFileSync(process.execPath, ['scripts/prepare.js'], { cwd: folder, env });
-    const built = join(folder, 'built');
-    return existsSync(built) ? readFileSync(built, 'utf8') : null;
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'prepare-'));
+  const folder = temporary.path;
+  cpSync('scripts/prepare.js', join(folder, 'scripts/prepare.js'));
+  const manifest = { type: 'module', scripts: { build: BUILD } };
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
+  if (hasTools) mkdirSync(join(folder, 'node_modules/tsdown'), { recursive: true });
+  const env = { ...process.env, npm_command: command, npm_lifecycle_event: hook };
+  execFileSync(process.execPath, ['scripts/prepare.js'], { cwd: folder, env });
+  const built = join(folder, 'built');
+  return existsSync(built) ? readFileSync(built, 'utf8') : null;
 }
 
 slow('the package builds when it is packed or installed from git, and after npm ci', () => {

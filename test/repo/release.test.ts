@@ -1,15 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -17,12 +8,12 @@ import { pathToFileURL } from 'node:url';
 import { VERSION } from '../../src/runtime/version.ts';
 import { slow } from '../support/slow.ts';
 import { NEEDS_UNIX } from '../support/systems.ts';
+import { temporaryFolder } from '../support/temporary-folder.ts';
 
 /* The checks of `npm run release`, each in a copy of the files that it reads. */
 
 function copyOf(t: TestContext, ...paths: string[]): string {
-  const folder = mkdtempSync(join(tmpdir(), 'release-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   for (const path of paths) cpSync(path, join(folder, path), { recursive: true });
   return folder;
 }

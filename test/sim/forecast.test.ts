@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -33,14 +33,10 @@ const CALM = {
 const HEX = '000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f';
 
 function withFile<T>(text: string | Uint8Array, use: (path: string) => T): T {
-  const folder = mkdtempSync(join(tmpdir(), 'forecast-'));
-  const path = join(folder, 'my.json');
-  try {
-    writeFileSync(path, text);
-    return use(path);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'forecast-'));
+  const path = join(temporary.path, 'my.json');
+  writeFileSync(path, text);
+  return use(path);
 }
 
 test('all invalid fields of a config file are reported at once, as a node would', () => {

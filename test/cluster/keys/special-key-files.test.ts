@@ -1,18 +1,9 @@
 // Real key files that are pipes, or that another process has open.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
@@ -22,13 +13,13 @@ import { nodeFiles } from '../../../src/runtime/node/index.ts';
 import { until } from '../../../testkit/until.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const [OLD, NEW] = ['ab'.repeat(32), 'cd'.repeat(32)];
 const LOCAL = { bindAddress: '127.0.0.1', bindPort: 0 };
 
 function newPath(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   return join(folder, 'keys');
 }
 

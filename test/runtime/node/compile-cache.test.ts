@@ -1,21 +1,14 @@
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import module from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { mock, test } from 'node:test';
 
 import { useCompileCache } from '../../../src/runtime/node/index.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const NAME = `networkdb-cache-${process.geteuid?.()}`;
-
-function temporaryFolder(t: TestContext): string {
-  const folder = fs.mkdtempSync(join(tmpdir(), 'compile-cache-'));
-  t.after(() => fs.rmSync(folder, { recursive: true }));
-  return folder;
-}
 
 /** @returns the folders that Node is told to use, if these are the only variables */
 function cachesWith(variables: NodeJS.ProcessEnv): string[] {

@@ -1,40 +1,31 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
 import type { FileLock } from '../../../src/runtime/index.ts';
 import { NodeFileLock } from '../../../src/runtime/node/file-lock.ts';
 import { quickOr } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const acquire = (lock: FileLock) => new Promise<string>((done) => lock.acquire(done));
 const release = (lock: FileLock) => new Promise<void>((done) => lock.release(done));
-
-function folderFor(t: TestContext): string {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-lock-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
 
 test(
   'a file has one holder under all its names, and a released lock leaves nothing behind',
   NEEDS_UNIX,
   async (t) => {
-    const folder = folderFor(t);
+    const folder = temporaryFolder(t);
     symlinkSync('tables', join(folder, 'link'));
     const first = new NodeFileLock(join(folder, 'tables'));
     const second = new NodeFileLock(join(folder, 'link'));
@@ -50,7 +41,7 @@ test(
 );
 
 test('the lock of an ended process is free at once, and one from elsewhere after ten silent seconds', async (t) => {
-  const path = join(folderFor(t), 'tables');
+  const path = join(temporaryFolder(t), 'tables');
   const [first, second] = [new NodeFileLock(path), new NodeFileLock(path)];
   await acquire(first);
   const { pid } = spawnSync(process.execPath, ['--version']);
@@ -78,7 +69,7 @@ async function claimOfEnded(path: string): Promise<string> {
 }
 
 test("a process that has read the lock of a holder that then ends leaves its successor's lock alone", async (t) => {
-  const path = join(folderFor(t), 'tables');
+  const path = join(temporaryFolder(t), 'tables');
   const ended = await claimOfEnded(path);
   const [successor, late] = [new NodeFileLock(path, 'successor'), new NodeFileLock(path)];
   await acquire(successor);
@@ -98,7 +89,7 @@ test("a process that has read the lock of a holder that then ends leaves its suc
 });
 
 test('of several processes that find a lock abandoned, exactly one takes it', async (t) => {
-  const folder = folderFor(t);
+  const folder = temporaryFolder(t);
   const path = join(folder, 'tables');
   const ended = await claimOfEnded(path);
   for (let round = 0; round < quickOr(3, 30); round += 1) {
@@ -120,7 +111,7 @@ test('of several processes that find a lock abandoned, exactly one takes it', as
 });
 
 test('a process that ends in the middle of a takeover blocks nobody', async (t) => {
-  const folder = folderFor(t);
+  const folder = temporaryFolder(t);
   const path = join(folder, 'tables');
   const ended = await claimOfEnded(path);
   for (const name of [`${path}.lock`, `${path}.lock.lock`]) writeFileSync(name, ended);
@@ -131,7 +122,7 @@ test('a process that ends in the middle of a takeover blocks nobody', async (t) 
 });
 
 test('during an unfinished takeover, the lock names the holder that has gone', async (t) => {
-  const path = join(folderFor(t), 'tables');
+  const path = join(temporaryFolder(t), 'tables');
   writeFileSync(`${path}.lock`, await claimOfEnded(path));
   const lock = new NodeFileLock(path);
   for (const leftover of ['', '1 token elsewhere\nrival\n']) {
@@ -145,5 +136,8 @@ test('during an unfinished takeover, the lock names the holder that has gone', a
 });
 
 test('where no lock file can be created, writing is allowed', async (t) => {
-  assert.equal(await acquire(new NodeFileLock(join(folderFor(t), 'missing', 'tables'))), 'kept');
+  assert.equal(
+    await acquire(new NodeFileLock(join(temporaryFolder(t), 'missing', 'tables'))),
+    'kept',
+  );
 });

@@ -4,6 +4,7 @@ import {
   chmodSync,
   lstatSync,
   mkdirSync,
+  mkdtempDisposableSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -25,57 +26,48 @@ import { nodeFiles } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
 import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 test('appends go in order to a file that only its owner can read', NEEDS_UNIX, async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
-  try {
-    const files = nodeFiles();
-    const path = join(folder, 'log');
-    const ends: (GossipError | null)[] = [];
-    files.append(path, 'one\n', (error) => {
-      ends.push(error);
-      files.append(path, 'two\n', (again) => ends.push(again));
-    });
-    assert.equal(ends.length, 0, 'the callback ran synchronously');
-    await runReal(() => ends.length === 2);
-    assert.equal(ends.filter((error) => error !== null).length, 0);
-    assert.equal(readFileSync(path, 'utf8'), 'one\ntwo\n');
-    assert.equal(statSync(path).mode & 0o777, 0o600);
-    files.append(join(folder, 'missing', 'log'), 'x', (error) => ends.push(error));
-    await runReal(() => ends.length === 3);
-    assert.equal(ends[2]?.code, 'ERR_FILE');
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'networkdb-files-'));
+  const folder = temporary.path;
+  const files = nodeFiles();
+  const path = join(folder, 'log');
+  const ends: (GossipError | null)[] = [];
+  files.append(path, 'one\n', (error) => {
+    ends.push(error);
+    files.append(path, 'two\n', (again) => ends.push(again));
+  });
+  assert.equal(ends.length, 0, 'the callback ran synchronously');
+  await runReal(() => ends.length === 2);
+  assert.equal(ends.filter((error) => error !== null).length, 0);
+  assert.equal(readFileSync(path, 'utf8'), 'one\ntwo\n');
+  assert.equal(statSync(path).mode & 0o777, 0o600);
+  files.append(join(folder, 'missing', 'log'), 'x', (error) => ends.push(error));
+  await runReal(() => ends.length === 3);
+  assert.equal(ends[2]?.code, 'ERR_FILE');
 });
 
 test('a UTF-16 file from Windows is read, and a Latin-1 file is rejected', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
-  try {
-    const path = join(folder, 'peers.json');
-    const ends: unknown[] = [];
-    const read = async (bytes: Uint8Array): Promise<unknown> => {
-      writeFileSync(path, bytes);
-      nodeFiles().read(path, (error, text) => ends.push(error?.message ?? text));
-      const before = ends.length;
-      await runReal(() => ends.length > before);
-      return ends.at(-1);
-    };
-    assert.equal(await read(Buffer.from('\uFEFF{}\r\n', 'utf16le')), '{}\n');
-    assert.match(String(await read(Buffer.from('\nZoë', 'latin1'))), /peers\.json: line 2 is not/);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'networkdb-files-'));
+  const folder = temporary.path;
+  const path = join(folder, 'peers.json');
+  const ends: unknown[] = [];
+  const read = async (bytes: Uint8Array): Promise<unknown> => {
+    writeFileSync(path, bytes);
+    nodeFiles().read(path, (error, text) => ends.push(error?.message ?? text));
+    const before = ends.length;
+    await runReal(() => ends.length > before);
+    return ends.at(-1);
+  };
+  assert.equal(await read(Buffer.from('\uFEFF{}\r\n', 'utf16le')), '{}\n');
+  assert.match(String(await read(Buffer.from('\nZoë', 'latin1'))), /peers\.json: line 2 is not/);
 });
 
 /** Runs a test in a temporary folder. */
 async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
-  try {
-    await run(folder);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'networkdb-files-'));
+  await run(temporary.path);
 }
 
 test(
@@ -193,8 +185,7 @@ test(
   'a write goes through symbolic links, also to a file that does not exist yet',
   NEEDS_UNIX,
   async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
-    t.after(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder(t);
     const at = (path: string): string => join(folder, path);
     const write = (path: string, text: string) =>
       new Promise<GossipError | null>((done) => nodeFiles().write(at(path), text, done));

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
@@ -14,6 +12,7 @@ import { Authority } from '../../../support/etcd/certificates.ts';
 import type { CertificateFiles } from '../../../support/etcd/certificates.ts';
 import { EtcdServer } from '../../../support/etcd/etcd-server.ts';
 import { withEtcd } from '../../../support/etcd/with-etcd.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 /*
  * Tests authentication and its error messages.
@@ -40,8 +39,7 @@ function notYet(error: unknown): null {
 }
 
 withEtcd('only client certificates from the right authority are accepted', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-tls-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const [ours, other] = [new Authority(folder, 'ours'), new Authority(folder, 'other')];
   const server = await EtcdServer.start(t, { ca: ours.ca, ...ours.sign('server') });
   const client = read(ours.sign('client'));

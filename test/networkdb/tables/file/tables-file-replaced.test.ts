@@ -16,6 +16,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { Table } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 const encryption = { keys: ['ab'.repeat(32)] };
 
@@ -43,8 +44,7 @@ for (const [what, happen] of Object.entries(ACCIDENTS)) {
   for (const later of [[], ['later']]) {
     const before = later.length > 0 ? 'a write' : 'close()';
     test(`a tables file that is ${what} before ${before} gets all entries again`, async (t) => {
-      const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
-      t.after(() => rmSync(folder, { recursive: true }));
+      const folder = temporaryFolder(t);
       const file = join(folder, 'tables');
       await run(file, (table) => table.set('first', 'x'));
       const backup = readFileSync(file, 'utf8');
@@ -64,8 +64,7 @@ for (const [what, happen] of Object.entries(ACCIDENTS)) {
 }
 
 test('an edit that keeps the length of the tables file is undone', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const file = join(folder, 'tables');
   await run(file, async (table, db) => {
     table.set('first', 'x');

@@ -1,7 +1,6 @@
 // The tables file on a volume that is full, has lost power, or cannot keep a file private.
 import assert from 'node:assert/strict';
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
@@ -21,6 +20,7 @@ import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { slow } from '../../../support/slow.ts';
 import { SmallVolume } from '../../../support/small-volume.ts';
 import { NEEDS_UNIX } from '../../../support/systems.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 const PATH = '/data/tables';
 const COPY = `${PATH}.damaged`;
@@ -242,8 +242,7 @@ test(
   'a real file that every user can write to is read only with tables.trustVolume',
   NEEDS_UNIX,
   async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'networkdb-'));
-    t.after(() => rmSync(folder, { recursive: true }));
+    const folder = temporaryFolder(t);
     const file = join(folder, 'tables');
     writeFileSync(file, logHead('') + line('a', '1'));
     chmodSync(file, 0o777);

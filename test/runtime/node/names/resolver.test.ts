@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import systemDns from 'node:dns';
-import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { describe, it } from 'node:test';
@@ -24,6 +23,7 @@ import {
   typeOf,
 } from '../../../support/ports/name-server.ts';
 import { slow } from '../../../support/slow.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 /*
  * The system resolver takes precedence, and a name server over TCP completes its answer. Both are
@@ -57,8 +57,7 @@ function find(host: string, options: NodeResolverOptions): Promise<Outcome> {
 
 /** Writes a temporary resolv.conf. */
 function configFile(t: TestContext, text: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'networkdb-dns-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder(t);
   const path = join(folder, 'resolv.conf');
   writeFileSync(path, text);
   return path;
