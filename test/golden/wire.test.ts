@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
-import { decodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
 import { slow } from '../support/slow.ts';
 import { fromHex, toHex } from './values.ts';
 import { WIRE_KINDS, wireKind } from './wire-kinds.ts';
@@ -18,7 +17,7 @@ import {
   valueOf,
 } from './wire-release.ts';
 
-/** The key messages in this file have formats that only members before 1.9 need. */
+/** The key messages in this file have formats that no peer sends any longer. */
 const WITH_EARLY_KEYS = '1.8.0';
 const isAboutKeys = ({ kind }: GoldenEntry): boolean => ['keyMessage', 'keyBody'].includes(kind);
 
@@ -34,20 +33,6 @@ for (const release of goldenReleases()) {
     }
   });
 }
-
-test('key messages in the formats for members before 1.9 open, and are dropped', () => {
-  const bodies = readGolden(WITH_EARLY_KEYS)
-    .entries.filter(isAboutKeys)
-    .map((entry) => {
-      const bytes = fromHex(entry.hex);
-      if (entry.kind === 'keyBody') return bytes;
-      return (wireKind(entry.kind).read?.(bytes, valueOf(entry)) as { body: Uint8Array }).body;
-    });
-  assert.deepEqual(
-    bodies.map((body) => decodeKeyBody(body, [32])),
-    [null, null, null],
-  );
-});
 
 slow('today still encodes the bytes of the newest golden file, which has every sample', () => {
   const { entries } = newestGolden();

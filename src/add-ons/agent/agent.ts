@@ -316,8 +316,6 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     // Node gives the reason. Browsers hide it.
     current.onerror = ({ error }: { readonly error?: unknown }) => {
       cause ??= error;
-      // Some versions of Node 22 report a failed dial without a `close` event.
-      if (socket === current && status === 'connecting') lost(0, '', cause);
     };
     current.onclose = ({ code, reason }) => {
       if (socket === current) lost(code, reason, cause);

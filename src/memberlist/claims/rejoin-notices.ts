@@ -43,7 +43,7 @@ export class RejoinNotices {
   /** Remembers that another member was declared dead, so that it can be told if it returns. */
   failed({ name, incarnation, startId, metadata }: MemberRecord): void {
     const { config, delegates } = this.#context;
-    if (delegates.readiness?.hearsOfFailure(metadata) !== true) return;
+    if (delegates.readiness?.isCurrent(metadata) !== true) return;
     this.#failed.set(name, { incarnation, startId });
     const [oldest = name] = this.#failed.keys();
     if (this.#failed.size > config.limits.maxMembers) this.#failed.delete(oldest);

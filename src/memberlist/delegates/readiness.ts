@@ -23,8 +23,6 @@ export interface ReadinessDelegate {
   onReplaced(name: string): void;
   /** Whether a member has told the layer above that it leaves. It sends that news directly too, so it is rarely missed. */
   hasSaidLeave(name: string): boolean;
-  /** Whether a member with this metadata wants to be told that it counted as failed. */
-  hearsOfFailure(metadata: Uint8Array): boolean;
-  /** Whether a member with this metadata reads and acknowledges news (`news/teller.ts`). */
-  readonly readsNews?: (metadata: Uint8Array) => boolean;
+  /** Whether a member with this metadata has the layer above. Only such a one reads news, and is told that it counted as failed. */
+  isCurrent(metadata: Uint8Array): boolean;
 }

@@ -186,12 +186,12 @@ export class NewsTeller {
 
   #isTellingBetter(): boolean {
     const { config, delegates, gossip, nameConflicts, ports, table } = this.#context;
-    const { readsNews } = delegates.readiness ?? {};
-    if (readsNews === undefined || !usesRingRelay(config) || nameConflicts.holder !== null)
+    const { readiness } = delegates;
+    if (readiness === undefined || !usesRingRelay(config) || nameConflicts.holder !== null)
       return false;
     const isBurst = this.#piecesInSecond > BURST_PIECES && ports.clock.now() < this.#secondEndsAt;
     if (isBurst || !gossip.budget.hasCredit() || table.memberCount() < MIN_MEMBERS) return false;
-    return table.peers().every(({ metadata }) => readsNews(metadata));
+    return table.peers().every(({ metadata }) => readiness.isCurrent(metadata));
   }
 
   #fit(pieces: readonly Piece[]): boolean {

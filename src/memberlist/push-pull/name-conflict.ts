@@ -126,8 +126,7 @@ export class NameConflictResolver {
     const { delegates, sender, table, throttle } = this.#context;
     const listed = table.get(name);
     if (listed === undefined || sameAddress(listed.address, address) || !isMember(listed)) return;
-    if (delegates.readiness?.hearsOfFailure(listed.metadata) !== true || this.holder !== null)
-      return;
+    if (delegates.readiness?.isCurrent(listed.metadata) !== true || this.holder !== null) return;
     if (throttle.isDue('nameTaken', formatAddress(address)))
       sender.sendTogether(address, [aliveClaim(listed)]);
   }

@@ -203,14 +203,13 @@ test('a frame above the size limit closes the agent with a code', async () => {
   await assert.rejects(answer, { code: 'ERR_MESSAGE_TOO_LARGE' });
 });
 
-test('a dial that only reports an error has failed, and counts once if close follows', () => {
+test('a failed dial is reported once, and tried again', () => {
   const { agent, sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
   const codes: unknown[] = [];
   agent.listen((event) => codes.push('error' in event && event.error.code));
   sockets[0]!.onerror?.({ error: new Error('refused') } as never);
-  assert.deepEqual(codes, ['ERR_DIAL_FAILED']);
   sockets[0]!.onclose?.({ code: 1006, reason: '' });
-  assert.deepEqual([codes.length, pending.size], [1, 1]);
+  assert.deepEqual([codes, pending.size], [['ERR_DIAL_FAILED'], 1]);
   [...pending][0]!.run();
   assert.equal(sockets.length, 2);
 });

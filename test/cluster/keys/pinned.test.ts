@@ -4,14 +4,17 @@ import { readFileSync } from 'node:fs';
 import { walkKeys } from '../../support/key-walk.ts';
 import { slow } from '../../support/slow.ts';
 
-// Release 1.9 wrote the file. Members of that release share clusters with today's, so both must decide alike.
-slow('random calls, rotations and messages have the results that they had in release 1.9', () => {
-  const walks = readFileSync('test/golden/key-walks.txt', 'utf8')
-    .trim()
-    .split(/\r?\n\r?\n/);
-  assert.equal(walks.length, 12);
-  for (const [seed, walk] of walks.entries()) {
-    const lines = walk.split(/\r?\n/);
-    assert.deepEqual(walkKeys(seed, lines.length), lines, `walk ${seed}`);
-  }
-});
+// The last release gives the results in the file. Its members share clusters with today's, so both must decide alike.
+slow(
+  'random calls, rotations and messages have the results that they had in the last release',
+  () => {
+    const walks = readFileSync('test/golden/key-walks.txt', 'utf8')
+      .trim()
+      .split(/\r?\n\r?\n/);
+    assert.equal(walks.length, 12);
+    for (const [seed, walk] of walks.entries()) {
+      const lines = walk.split(/\r?\n/);
+      assert.deepEqual(walkKeys(seed, lines.length), lines, `walk ${seed}`);
+    }
+  },
+);

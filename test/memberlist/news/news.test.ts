@@ -249,28 +249,24 @@ slow('under loss, every member knows of a start and a stop within half a second'
   }
 });
 
-slow(
-  'a member of the last release learns everything in time, and is sent no news',
-  needs(LAST_RELEASE),
-  async () => {
-    const { NetworkDB: released } = await loadRelease(LAST_RELEASE);
-    await simulate({}, async (world) => {
-      const service = await new Service(world).grow(20);
-      const old = await service.start(undefined, released);
-      await service.untilWhole(500);
-      world.setLinks({ lossRate: 0.05 });
-      await service.start();
-      await service.untilWhole(1_000);
-      const leaver = service.take();
-      leaver.db.drain();
-      await service.untilDraining(leaver, 1_000);
-      await service.stop(leaver);
-      await service.untilWhole(1_000);
-      const counters = Object.keys(old.db.stats().membership.counters);
-      assert.deepEqual(
-        counters.filter((name) => name.startsWith('packets.dropped')),
-        [],
-      );
-    });
-  },
-);
+slow('a member of the last release learns everything in time', needs(LAST_RELEASE), async () => {
+  const { NetworkDB: released } = await loadRelease(LAST_RELEASE);
+  await simulate({}, async (world) => {
+    const service = await new Service(world).grow(20);
+    const old = await service.start(undefined, released);
+    await service.untilWhole(500);
+    world.setLinks({ lossRate: 0.05 });
+    await service.start();
+    await service.untilWhole(1_000);
+    const leaver = service.take();
+    leaver.db.drain();
+    await service.untilDraining(leaver, 1_000);
+    await service.stop(leaver);
+    await service.untilWhole(1_000);
+    const counters = Object.keys(old.db.stats().membership.counters);
+    assert.deepEqual(
+      counters.filter((name) => name.startsWith('packets.dropped')),
+      [],
+    );
+  });
+});

@@ -177,29 +177,6 @@ slow(
   },
 );
 
-slow(
-  'nor is an update of an entry whose id a member of the last release has dropped',
-  needs(LAST_RELEASE),
-  async () => {
-    const older = await programOf(LAST_RELEASE);
-    await simulate({ nodes: 2 }, async (world) => {
-      const told: string[] = [];
-      world.createDb = older.create;
-      const former = await world.spawn();
-      const creator = await open(world.node('n1'), LASTING, told);
-      await open(former, LASTING, told);
-      create(creator);
-      await world.sleep(500);
-      world.cut('n1', 'n2');
-      const table = await open(world.node('n2'), LASTING, told);
-      world.heal();
-      await former.stop();
-      await apart(world, [creator, table], { n2: [set] });
-      assert.deepEqual([creator.get('k'), told], ['set created', []]);
-    });
-  },
-);
-
 // @shows limit-5
 test('a winner without an id proves a conflict only where no member runs Go', () => {
   for (const isGo of [false, true]) {

@@ -46,7 +46,7 @@ test('an answer to a comparison counts only between the two processes that are l
     return count === 1;
   };
   assert.equal(isCounted(head), true);
-  assert.equal(isCounted({}), true, 'a member of 1.9 names no process');
+  assert.equal(isCounted({}), true, 'a member on the memberlist wire names no process');
   assert.equal(isCounted({ ...head, number: request.number + 1 }), false);
   assert.equal(isCounted({ ...head, asker: 3 }), false, 'to our predecessor');
   processes['peer'] = 4;
