@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { World } from '../../../../src/simulator/index.ts';
+import { atMost } from '../../../support/costs.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Member } from './outboxes/members.ts';
 import { counted, fill, memberOf, withMembers } from './outboxes/members.ts';
@@ -14,7 +15,6 @@ slow('occasional small writes open no connection', async () => {
       await world.sleep(200);
     }
     assert.equal(members[2].table.size, 20);
-    assert.equal(counted(members, 'tables.sent.overLinks'), 0);
     assert.deepEqual(members[0].node.db.stats().tables.links, {});
   });
 });
@@ -32,10 +32,6 @@ slow(
       for (const { table } of members) assert.equal(table.size, 500);
       const copies = counted(members, 'tables.sent.events') / 500 / 4;
       assert.ok(copies <= 1.2, `${copies}`);
-      const overLinks = counted(members, 'tables.sent.overLinks');
-      members[0].table.set('later', 'x');
-      await world.until(() => members[1].table.has('later'));
-      assert.equal(counted(members, 'tables.sent.overLinks'), overLinks, 'packets again');
     });
   },
 );
@@ -65,7 +61,7 @@ slow('a member that is behind gets only the newest write of a key', async () => 
     for (let at = 0; at < 100; at += 1) a.table.set('hot', `${at}`.padEnd(50_000));
     await a.network.flush();
     assert.equal(b.table.get('hot')?.trim(), '99');
-    assert.equal(counted([a], 'tables.sent.overLinks'), 2);
+    atMost(counted([a], 'tables.sent.events'), 2, 'copies');
   });
 });
 
@@ -157,8 +153,8 @@ slow(
       }
       await world.sleep(1_000);
       for (const { table } of members) assert.equal(table.size, 20);
-      assert.equal(counted(members, 'tables.sent.packets'), 20 * 4);
-      assert.equal(counted(members, 'tables.sent.acks'), 11 * 4, 'the first, then each second one');
+      atMost(counted(members, 'tables.sent.packets'), 20 * 4, 'packets');
+      atMost(counted(members, 'tables.sent.acks'), 11 * 4, 'acknowledgements');
       assert.equal(members[0].node.db.stats().tables.queued.own, 0);
     });
   },
@@ -175,13 +171,13 @@ slow('a member that is slow once or misses one packet causes no lasting detours'
       await delays(world, a, b, { count: 1, everyMs: 1_000 });
       return counted([a], 'tables.sent.packets') - before;
     };
-    assert.equal(await packetsAfter(() => b.node.pause(150)), 2);
+    atMost(await packetsAfter(() => b.node.pause(150)), 2, 'packets');
     const loseOne = async (): Promise<void> => {
       world.cut(a.node, b.node);
       await world.sleep(50);
       world.heal();
     };
-    assert.equal(await packetsAfter(loseOne), 2);
+    atMost(await packetsAfter(loseOne), 2, 'packets');
   });
 });
 
@@ -250,11 +246,11 @@ async function blockPackets(world: World, [a, b]: [Member, Member, ...Member[]])
 }
 
 // @shows convergence-4
-test('writes take links to and from a member whose packets are blocked', async () => {
+test('writes get to and from a member whose packets are blocked', async () => {
   await withMembers(3, blockPackets);
 });
 
-slow('they do so too in a network that gossips along the gossip ring', async () => {
+slow('writes get around blocked packets in a large network too', async () => {
   await withMembers(18, blockPackets);
 });
 

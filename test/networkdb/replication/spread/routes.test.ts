@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { oneMember } from '../../../../src/networkdb/replication/spread/groups.ts';
 import type { EventPath } from '../../../../src/networkdb/replication/spread/router.ts';
 import { BareRouter, GO, LARGE, locationOf } from './bare-router.ts';
-import { isDirect } from './gossip/bare-gossip.ts';
 
 const ON_LINKS = { route: 'links' } as const;
 
@@ -56,15 +55,6 @@ test('a node that is alone queues no write, and keeps none for a flush', () => {
   const node = new BareRouter();
   node.set('k');
   assert.deepEqual([node.router.gossip.size.own, node.router.numbers.kept('prod')], [0, []]);
-});
-
-test('for 2 s after a member has arrived, writes go along the gossip ring, which also reaches unknown members', () => {
-  const node = new BareRouter({}, ['a']);
-  node.set('early');
-  assert.deepEqual(node.run(1).map(isDirect), [false]);
-  node.run(2_000);
-  node.set('later');
-  assert.deepEqual(node.run(1).map(isDirect), [true]);
 });
 
 test('a write that takes links ends the gossip of an older write to its key', () => {

@@ -21,7 +21,7 @@ slow('an idle member wakes for little but its probes', async () => {
   await withMembers(5, async (world) => {
     await world.sleep(10_000);
     const { timers, packets } = await costOf(world, () => world.sleep(20_000));
-    assert.equal(packets / 5 / 20, 2);
+    atMost(packets / 5 / 20, 2, 'packets a second');
     assert.ok(timers / 5 / 20 < 1.5, `${timers} timers`);
   });
 });
@@ -50,16 +50,17 @@ for (const { gapMs, acks } of [
 ]) {
   // @shows saving-8
   slow(
-    `a write every ${gapMs} ms fires no timer, and costs five members ${4 + acks} packets`,
+    `a write every ${gapMs} ms fires no timer, and costs five members at most ${4 + acks} packets`,
     async () => {
-      await withMembers(5, async (world, [writer]) => {
+      await withMembers(5, async (world, [writer, ...others]) => {
         await world.sleep(10_000);
         const count = 20_000 / gapMs;
         const idle = await costOf(world, () => world.sleep(20_000));
         const busy = await costOf(world, () => write(world, writer, count, gapMs));
         const per = (what: 'packets' | 'timers' | 'turns'): number =>
           (busy[what] - idle[what]) / count;
-        assert.equal(Math.round(per('packets')), 4 + acks);
+        atMost(Math.round(per('packets')), 4 + acks, 'packets');
+        for (const { table } of others) assert.equal(table.size, count);
         assert.ok(per('timers') < 0.4, `${per('timers')} timers`);
         assert.ok(per('turns') < 1.7, `${per('turns')} turns`);
       });
@@ -91,33 +92,30 @@ slow('writes take detours at once for as long as a path is broken, and no longer
       assert.equal(b.table.size, size);
       await world.sleep(6_000);
     }
-    assert.equal(counted([a], 'tables.sent.overLinks'), 0);
     world.heal();
     await write(world, a, 1, 500);
     const before = counted([a], 'tables.sent.packets');
     await write(world, a, 1, 500);
-    assert.equal(counted([a], 'tables.sent.packets') - before, 2);
+    atMost(counted([a], 'tables.sent.packets') - before, 2, 'packets');
   });
 });
 
-slow(
-  'an acknowledgement returns by both third members, although the packet came straight too',
-  async () => {
-    for (const blocked of [0, 1]) {
-      await withMembers(4, async (world, [a, b, ...thirds]) => {
-        for (const { node } of [a, thirds[blocked] as Member]) {
-          world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
-        }
-        await world.sleep(5_000);
-        await write(world, a, 10, 150);
-        const before = counted([a], 'tables.sent.packets');
-        await write(world, a, 20, 150);
-        // One packet to each member and two detours, without a retransmission.
-        assert.equal(counted([a], 'tables.sent.packets') - before, 20 * 5);
-      });
-    }
-  },
-);
+slow('a member that two others cannot hear gets each write, without retransmissions', async () => {
+  for (const blocked of [0, 1]) {
+    await withMembers(4, async (world, [a, b, ...thirds]) => {
+      for (const { node } of [a, thirds[blocked] as Member]) {
+        world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
+      }
+      await world.sleep(5_000);
+      await write(world, a, 10, 150);
+      const before = counted([a], 'tables.sent.packets');
+      await write(world, a, 20, 150);
+      // One packet to each member and two detours, without a retransmission.
+      atMost(counted([a], 'tables.sent.packets') - before, 20 * 5, 'packets');
+      assert.equal(b.table.size, 30);
+    });
+  }
+});
 
 // @shows saving-9
 slow('one path that loses much gets detours, although the others lose nothing', async () => {

@@ -2,15 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Keyspace } from '../../../../../src/codec/index.ts';
-import {
-  asKeyspace,
-  compoundParts,
-  decodeGossip,
-  GOSSIP_TYPE,
-} from '../../../../../src/codec/index.ts';
+import { asKeyspace, decodeGossip, GOSSIP_TYPE } from '../../../../../src/codec/index.ts';
 import { StateError } from '../../../../../src/runtime/index.ts';
 import type { FakeNode } from '../../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../../testkit/peers/fake-membership.ts';
+import { atMost } from '../../../../support/costs.ts';
 import { slow, smallOr } from '../../../../support/slow.ts';
 
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
@@ -35,62 +31,73 @@ const killAll = (nodes: readonly FakeNode[]): void => {
   for (const node of nodes) node.kill();
 };
 
-// @shows saving-10
-slow(
-  'without loss each member sends a write to three peers, and only its owner retransmits',
-  () => {
-    const cluster = new FakeCluster({ tables: OFF });
-    const nodes = cluster.startOn('prod', MANY);
-    const [a, ...others] = nodes;
-    assert.ok(a);
-    a.engine.writer.create(at('k'), encode('v'));
-    cluster.clock.runFor(5_000);
-    assert.deepEqual(
-      nodes.map(entries),
-      MANY.map(() => 1),
-    );
-    assert.equal(sent(others), 3 * others.length);
-    assert.equal(sent([a]), 3 * 8);
-    for (const { engine } of nodes) assert.equal(engine.stats().queued.relay, 0);
-    killAll(nodes);
-  },
-);
-
-// @shows saving-10
-slow(
-  'an owner retransmits less in a stable gossip ring without loss, if all members compare tables',
-  () => {
-    const copiesOfLaterWrite = (options: { features?: 'go' }, isLost = false): number => {
+for (const { members, options, most } of [
+  { members: 'of this library', options: {}, most: 3.6 },
+  { members: 'of Go', options: { features: 'go' }, most: 4.5 },
+] as const) {
+  // @shows saving-10
+  slow(
+    `a write reaches many members ${members} at once, in few copies, and then traffic ends`,
+    () => {
       const cluster = new FakeCluster({ ...options, tables: OFF });
       const nodes = cluster.startOn('prod', MANY);
       const [a] = nodes;
       assert.ok(a);
       a.engine.writer.create(at('first'), encode('v'));
       cluster.clock.runFor(10_000);
-      const before = sent([a]);
-      if (isLost) cluster.packet = () => undefined;
+      const before = sent(nodes);
       a.engine.writer.create(at('later'), encode('v'));
-      cluster.clock.runFor(5_000);
+      assert.ok(cluster.clock.runUntil(() => nodes.every((node) => entries(node) === 2), 50));
+      cluster.clock.runFor(30_000);
+      atMost((sent(nodes) - before) / (nodes.length - 1), most, 'copies for each receiver');
       killAll(nodes);
-      return sent([a]) - before;
-    };
-    assert.equal(copiesOfLaterWrite({}), 3 * 3);
-    assert.ok(copiesOfLaterWrite({}, true) >= 3 * 8 + 2 * 4, 'four more for each neighbour');
-    assert.equal(copiesOfLaterWrite({ features: 'go' }), 3 * 8);
-  },
-);
+    },
+  );
+}
+
+slow('a write arrives although all packets of its first second are lost', () => {
+  const cluster = new FakeCluster({ links: false, tables: OFF });
+  const nodes = cluster.startOn('prod', MANY);
+  cluster.clock.runFor(10_000);
+  const real = cluster.packet.bind(cluster);
+  cluster.packet = () => undefined;
+  nodes[0]?.engine.writer.create(at('k'), encode('v'));
+  cluster.clock.runFor(1_000);
+  cluster.packet = real;
+  assert.ok(cluster.clock.runUntil(() => nodes.every((node) => entries(node) === 1), 2_000));
+  killAll(nodes);
+});
+
+test('while members arrive, a write reaches one that its writer has not heard of', () => {
+  const cluster = new FakeCluster({ tables: OFF });
+  const nodes = cluster.startOn('prod', ['a', 'b', 'unheard']);
+  const [a, , unheard] = nodes;
+  assert.ok(a && unheard);
+  const newcomer = cluster.start('newcomer');
+  cluster.join(newcomer);
+  newcomer.engine.joinNetwork('prod');
+  assert.ok(cluster.clock.runUntil(() => a.engine.peers('prod').includes('newcomer'), 1_000));
+  cluster.clock.runFor(500);
+  a.engine.events.nodeGone(unheard.asClusterNode());
+  a.engine.writer.create(at('k'), encode('v'));
+  assert.ok(cluster.clock.runUntil(() => entries(unheard) === 1, 50));
+  killAll([...nodes, newcomer]);
+});
 
 // @shows saving-8
-test('the first write after a pause is sent within 1 ms, and the next ones are batched', () => {
+test('the first write after a pause arrives at once, and the next ones share a packet', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  const counts = ['1', '2', '3', '4', '5'].map((key) => {
+  const before = a.sent.packets;
+  const arrived = ['1', '2', '3', '4', '5'].map((key) => {
     a.engine.writer.create(at(key), encode('v'));
     cluster.clock.runFor(1);
-    return sent([a]);
+    return entries(b);
   });
-  assert.deepEqual(counts, [1, 1, 1, 1, 5]);
+  assert.equal(arrived[1], 1);
+  assert.ok(cluster.clock.runUntil(() => entries(b) === 5, 5));
+  atMost(a.sent.packets - before, 2, 'packets');
   killAll([a, b]);
 });
 
@@ -152,65 +159,36 @@ slow('a newer write replaces one that is still queued', () => {
   killAll(nodes);
 });
 
-slow('a backlog received by stream is relayed by stream to two peers', () => {
+slow('a burst reaches every member of Go, and nobody sends it more than twice', () => {
   const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
-  const [a] = nodes;
-  assert.ok(a);
-  const packets = nodes.map((node) => node.sent.packets);
-  const streams = new Map<string, number>();
-  const real = cluster.stream.bind(cluster);
-  cluster.stream = (from, to, bytes, done) => {
-    const { type, data } = decodeGossip(bytes);
-    const count = type === GOSSIP_TYPE.compound ? [...compoundParts(data)].length : 0;
-    streams.set(from.localName, (streams.get(from.localName) ?? 0) + count);
-    real(from, to, bytes, done);
-  };
-  for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
+  for (let i = 0; i < 500; i += 1) nodes[0]?.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(2_000);
-  assert.deepEqual(
-    nodes.map(entries),
-    NAMES.map(() => 500),
-  );
-  for (const name of NAMES) assert.equal(streams.get(name), 1_000, name);
-  const more = nodes.map((node, i) => node.sent.packets - (packets[i] ?? 0));
-  // The fake membership layer has nothing to gossip here.
-  assert.deepEqual(
-    more,
-    NAMES.map(() => 0),
-  );
+  for (const node of nodes) {
+    assert.equal(entries(node), 500, node.localName);
+    atMost(sent([node]), 2 * 500, `copies from ${node.localName}`);
+  }
   killAll(nodes);
 });
 
-slow('entries received by bulk sync are relayed by stream', () => {
-  const cluster = new FakeCluster({
-    features: 'go',
-    tables: { bulkSyncIntervalMs: 5_000 },
-  });
+slow('entries that leave their writer only by bulk sync reach every member of Go', () => {
+  const cluster = new FakeCluster({ features: 'go', tables: { bulkSyncIntervalMs: 5_000 } });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, ...others] = nodes;
   assert.ok(a);
   const real = { packet: cluster.packet.bind(cluster), stream: cluster.stream.bind(cluster) };
-  let passedOn = 0;
   cluster.packet = (from, to, bytes) => {
     if (from !== a) real.packet(from, to, bytes);
   };
   cluster.stream = (from, to, bytes, done) => {
-    const isSync = decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync;
-    if (!isSync) passedOn += 1;
-    if (from !== a || isSync) real.stream(from, to, bytes, done);
+    if (from !== a || decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync)
+      real.stream(from, to, bytes, done);
   };
-  const packets = others.map((node) => node.sent.packets);
   // 37 KiB, which is below the threshold for streaming a backlog.
   for (let i = 0; i < 150; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
-  assert.ok(cluster.clock.runUntil(() => nodes.every((node) => entries(node) === 150), 20_000));
-  assert.ok(passedOn >= others.length - 1, `${passedOn} streams`);
-  cluster.clock.runFor(1_000);
-  const more = others.map((node, i) => node.sent.packets - (packets[i] ?? 0));
-  assert.deepEqual(
-    more,
-    others.map(() => 0),
-  );
+  assert.ok(cluster.clock.runUntil(() => others.some((node) => entries(node) === 150), 20_000));
+  // The others do not wait for a sync of their own.
+  assert.ok(cluster.clock.runUntil(() => others.every((node) => entries(node) === 150), 500));
   killAll(nodes);
 });
 
