@@ -81,6 +81,8 @@ const LEAST: Readonly<Record<string, number>> = {
   'rollouts: partition': 10,
   'endings: shared': 10,
   'endings: flushed writes': 200,
+  'endings: durable writes': 1_000,
+  'endings: power cuts in a rewrite': 10,
   'full: reached limits.maxTombstones': 1,
   'keys: revocations': 3,
   'keys: changes in three steps': 0.5,

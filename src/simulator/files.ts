@@ -1,13 +1,35 @@
-import type { Clock, FileLock, FileStore, GossipError } from '../runtime/index.ts';
+import type { Clock, FileLock, FileStore } from '../runtime/index.ts';
+import { randomBelow, SeededRandom } from '../runtime/index.ts';
+import { checkDuration, checkOptions } from './arguments.ts';
+
+/** Options of {@link MemoryFiles}. */
+export interface MemoryFilesOptions {
+  /**
+   * How long a write takes to reach the disk. Meanwhile it can be read, and {@link MemoryFiles.cutPower} can lose it.
+   *
+   * @defaultValue 0
+   */
+  readonly syncMs?: number | undefined;
+}
 
 /** An in-memory disk. Reuse it across restarts of a process to keep its files. */
 export class MemoryFiles {
+  readonly #syncMs: number;
   readonly #texts = new Map<string, string>();
+  /** What the disk has of each file whose latest write is not synced. */
+  readonly #synced = new Map<string, string>();
   /** The holder of each locked path. A process is known by its clock. */
   readonly #locks = new Map<
     string,
     { readonly lock: FileLock; readonly clock: Clock; readonly name: string | undefined }
   >();
+
+  /** @throws StateError with `ERR_ARGUMENT_INVALID` */
+  constructor(options: MemoryFilesOptions = {}) {
+    checkOptions('MemoryFiles', options, ['syncMs']);
+    this.#syncMs = options.syncMs ?? 0;
+    checkDuration('syncMs', this.#syncMs);
+  }
 
   /** The text of a file; null when there is none. */
   get(path: string): string | null {
@@ -17,25 +39,41 @@ export class MemoryFiles {
   /** Writes a file directly, bypassing any process. */
   set(path: string, text: string): void {
     this.#texts.set(path, text);
+    this.#synced.delete(path);
+  }
+
+  /**
+   * Loses what was not synced, as a power cut does. A replaced file is the old one or the new one. Of an append, any
+   * start may remain, also with zeros in it. Crash the processes of this disk first.
+   */
+  cutPower(): void {
+    for (const [path, synced] of [...this.#synced])
+      this.set(path, afterPowerCut(synced, this.get(path) ?? ''));
   }
 
   /** Returns a file store that schedules its callbacks on the given clock. */
   store(clock: Clock): FileStore {
+    const change = (path: string, text: string, syncMs: number, done: (error: null) => void): void => {
+      const synced = this.#synced.get(path) ?? this.get(path) ?? '';
+      this.set(path, text);
+      if (syncMs === 0) return done(null);
+      this.#synced.set(path, synced);
+      clock.schedule(syncMs, () => {
+        if (this.get(path) === text) this.#synced.delete(path);
+        else if (this.#synced.has(path)) this.#synced.set(path, text);
+        done(null);
+      });
+    };
     return {
       read: (path, done) => {
         clock.schedule(0, () => done(null, this.get(path)));
       },
-      append: (path, text, done: (error: GossipError | null) => void) => {
-        clock.schedule(0, () => {
-          this.set(path, `${this.get(path) ?? ''}${text}`);
-          done(null);
-        });
+      append: (path, text, done) => {
+        clock.schedule(0, () => change(path, `${this.get(path) ?? ''}${text}`, this.#syncMs, done));
       },
-      write: (path, text, done: (error: GossipError | null) => void) => {
-        clock.schedule(0, () => {
-          this.set(path, text);
-          done(null);
-        });
+      // The first sync is that of the new file, and the second that of its name.
+      write: (path, text, done) => {
+        clock.schedule(this.#syncMs, () => change(path, text, this.#syncMs, done));
       },
       lock: (path, name) => this.#lock(path, clock, name),
     };
@@ -64,4 +102,18 @@ export class MemoryFiles {
     };
     return lock;
   }
+}
+
+/** The lengths are the seed, so that a run can be repeated. */
+function afterPowerCut(synced: string, written: string): string {
+  const random = new SeededRandom(31 * synced.length + written.length);
+  if (randomBelow(random, 3) === 0) return synced;
+  if (!written.startsWith(synced)) return randomBelow(random, 2) === 0 ? synced : written;
+  const between = (from: number, to: number): number => from + randomBelow(random, to - from + 1);
+  const end = randomBelow(random, 2) === 0 ? written.length : between(synced.length, written.length);
+  if (randomBelow(random, 2) === 0) return written.slice(0, end);
+  // The size has reached the disk, but a block has not.
+  const from = between(synced.length, end);
+  const to = between(from, end);
+  return written.slice(0, from) + '\0'.repeat(to - from) + written.slice(to, end);
 }

@@ -8,6 +8,7 @@ export { CheckError } from './checkers/checker.ts';
 export { ClockView } from './time/clock-view.ts';
 export { VirtualClock } from './time/clock.ts';
 export { seededEntropy } from './entropy.ts';
+export type { MemoryFilesOptions } from './files.ts';
 export { MemoryFiles } from './files.ts';
 export type { CutMode, LinkSettings, Traffic } from './network/paths.ts';
 export { MemoryNames, MemoryResolver } from './network/names.ts';

@@ -26,7 +26,7 @@ const SPREADS_MS = [0, 20, 200, 1_000];
 const LINGERS_MS = [0, 0, 300];
 const REQUEST_GAP_MS = 25;
 
-interface Replica {
+export interface Replica {
   readonly node: SimNode;
   readonly network: Network;
   readonly disk: MemoryFiles | null;
@@ -38,7 +38,7 @@ interface Ending {
   readonly lingerMs: number | null;
 }
 
-const ordersOn = (network: Network): Table<string> =>
+export const ordersOn = (network: Network): Table<string> =>
   network.table('orders', utf8(), { lifetime: 'network' });
 
 /** Starts a cluster, ends all its members, and reads their files. @throws BrokenPromise */
@@ -55,7 +55,7 @@ export async function endCluster(stage: Stage, step: Step): Promise<void> {
 
   const warnings: { readonly code: string; readonly text: string }[] = [];
   const replicas: Replica[] = [];
-  for (const disk of disksFor(layout, settings.nodes, diskMs)) {
+  for (const disk of disksFor(layout, settings.nodes, () => new SlowDisk(diskMs))) {
     const replica = await start(stage, disk, replicas);
     const { db, name } = replica.node;
     db.on('warning', ({ code, message }) => warnings.push({ code, text: `${name}: ${message}` }));
@@ -85,15 +85,15 @@ export async function endCluster(stage: Stage, step: Step): Promise<void> {
   }
 }
 
-function disksFor(layout: Layout, count: number, diskMs: number): (MemoryFiles | null)[] {
-  const first = new SlowDisk(diskMs);
+export function disksFor<Disk>(layout: Layout, count: number, create: () => Disk): (Disk | null)[] {
+  const first = create();
   return Array.from({ length: count }, (_, at) => {
-    if (layout === 'each') return new SlowDisk(diskMs);
+    if (layout === 'each') return create();
     return layout === 'shared' || (layout === 'one' && at === 0) ? first : null;
   });
 }
 
-async function start(
+export async function start(
   { settings, world }: Stage,
   disk: MemoryFiles | null,
   others: readonly Replica[],

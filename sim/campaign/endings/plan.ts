@@ -17,6 +17,9 @@ const EPISODES = ['leave', 'exit'] as const satisfies StepKind[];
 /** Each layout meets each episode. A shared file has the most ways to go wrong, so it does so three times. */
 const ROUNDS: readonly Layout[] = [...LAYOUTS, 'shared', 'shared'];
 
+/** In these, all members lose their power (`blackout`). */
+const POWER_CUTS = (['each', 'shared', 'one'] as const).map((layout) => ({ kind: 'blackout' as const, layout }));
+
 /** The faults of the paths that such a run takes over from its seed. */
 const OF_PATHS: readonly Fault[] = ['loss', 'jitter', 'duplicates', 'reorder'];
 
@@ -32,7 +35,8 @@ export function isEndingsSeed(seed: number): boolean {
 
 /** Turns the settings of a seed into the plan of such a run. A step's `other` is the index of its layout. */
 export function endingsPlanOf(drawn: Settings, below: Below): Plan {
-  const steps = ROUNDS.flatMap((layout) => EPISODES.map((kind) => ({ kind, layout }))).map(
+  const ends = ROUNDS.flatMap((layout) => EPISODES.map((kind) => ({ kind, layout })));
+  const steps = [...ends, ...POWER_CUTS].map(
     ({ kind, layout }, id): Step => {
       return {
         id,

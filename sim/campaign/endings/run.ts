@@ -4,8 +4,9 @@ import type { Program } from '../../../testkit/released-program.ts';
 import { programsOf } from '../run/mixes.ts';
 import type { Plan } from '../run/settings.ts';
 import { endCluster } from './cluster.ts';
+import { cutPower } from './power-cuts.ts';
 
-/** Runs a plan in which whole clusters end. `cluster.ts` has the promises that it checks. */
+/** Runs a plan in which whole clusters end. `cluster.ts` and `power-cuts.ts` have the promises that it checks. */
 export async function runEndings({ settings, steps }: Plan, o: RunOptions): Promise<Outcome> {
   const { seed, duplicateRate, jitterMs, latencyMs, lossRate, reapEntryMs, reorderRate } = settings;
   const [program] = (await programsOf(settings)) as [Program];
@@ -16,7 +17,7 @@ export async function runEndings({ settings, steps }: Plan, o: RunOptions): Prom
       reapEntryMs,
       cast: (world) => new Stage(world, settings, program),
       async live(stage) {
-        for (const step of steps) await endCluster(stage, step);
+        for (const step of steps) await (step.kind === 'blackout' ? cutPower : endCluster)(stage, step);
       },
     },
     o,

@@ -10,6 +10,7 @@ import { StaleStateRefuter } from './conflicts/refutations.ts';
 import { Confirmations } from './flush/confirmations.ts';
 import { FlusherSide } from './flush/join-barrier/flusher.ts';
 import { QuorumSize } from './flush/quorum-size.ts';
+import { Saves } from './flush/saves.ts';
 import { WriteGates } from './flush/write-gates.ts';
 import { handleDeposit } from './inbound/deposits.ts';
 import { EarlyEvents } from './inbound/early-events.ts';
@@ -49,6 +50,7 @@ export abstract class Replication {
   readonly go: GoBridge;
   readonly router: Router;
   readonly confirmations: Confirmations;
+  readonly saves: Saves;
   readonly joinBarrier: FlusherSide;
   readonly leftNetworks: LeftNetworks;
   readonly presence: PresencePolls;
@@ -82,6 +84,7 @@ export abstract class Replication {
     this.go = new GoBridge(state, this.bulkSync);
     this.router = new Router(state, this.links, this.go);
     this.confirmations = new Confirmations(state, this.router, this.repairs);
+    this.saves = new Saves(this);
     this.joinBarrier = new FlusherSide(state, this.links, this.confirmations);
     this.gates = new WriteGates(state, this.router, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);

@@ -2,6 +2,8 @@ import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
 
+import { systemCode } from './transport/sockets.ts';
+
 /*
  * Node's permission model has no `fsync` and no `fdatasync`. There a file is opened with `O_SYNC`, so that each write
  * reaches the disk before it returns. Windows lacks that flag.
@@ -26,3 +28,27 @@ export async function syncDurable(file: FileHandle, how: 'sync' | 'datasync'): P
 function hasPermissionModel(): boolean {
   return (process.permission as unknown) !== undefined;
 }
+
+/**
+ * Syncs a folder, so that the name of a new or renamed file outlasts a power cut. Windows, some volumes and Node's
+ * permission model do not allow that, which is no failure.
+ */
+export async function syncFolder(path: string): Promise<void> {
+  try {
+    await using folder = await open(path);
+    await folder.sync();
+  } catch (error) {
+    if (!CANNOT_SYNC_FOLDERS.has(systemCode(error))) throw error;
+  }
+}
+
+const CANNOT_SYNC_FOLDERS = new Set<string | null>([
+  'EACCES',
+  'EBADF',
+  'EINVAL',
+  'EISDIR',
+  'ENOSYS',
+  'ENOTSUP',
+  'EPERM',
+  'ERR_ACCESS_DENIED',
+]);

@@ -114,7 +114,7 @@ async function flushInstances({ client }: Cluster, { status, via }: Answered): P
   const used = new Set(registered(status).map(({ network }) => network));
   const networks = status.networks.filter(({ network }) => used.has(network));
   const answers = await mapSome(networks, FLUSH_WIDTH, ({ network }) =>
-    collect<FlushLine>(client.ask(via, { ask: 'flush', network })),
+    collect<FlushLine>(client.ask(via, { ask: 'flush', network, durable: false })),
   );
   return answers.flat().flatMap(({ missing }) => field.listOf(field.text)(missing));
 }

@@ -15,7 +15,8 @@ export interface Stoppable {
   finishJobs(): Promise<void>;
   /** Leaves the cluster. Does nothing if the node is closed. */
   leave(): Promise<void>;
-  close(): Promise<void>;
+  /** Resolves with an error if changes are lost. */
+  close(): Promise<Error | null>;
 }
 
 /**
@@ -23,7 +24,7 @@ export interface Stoppable {
  * and closes the node. Each step runs even if an earlier one has failed.
  */
 export class Stop {
-  /** Resolves when the node is closed, with the error of its leave if that failed. */
+  /** Resolves when the node is closed, with an error if changes are lost or its leave has failed. */
   readonly ended: Promise<{ readonly error: unknown } | null>;
   /**
    * Resolves when listeners have received their backlog, and add-ons have turned requests away; null if there is nothing
@@ -44,7 +45,7 @@ export class Stop {
    * Runs a callback, and resolves when the node is closed. The leave waits for the callback, unless the leave has
    * already begun.
    *
-   * @throws the callback's error, or else the leave's
+   * @throws the callback's error, or else that of `ended`
    */
   async after(callback: (() => unknown) | undefined): Promise<void> {
     // If a callback has called `stop()` again, stop waiting for that callback. Otherwise it would wait for itself.
@@ -72,7 +73,7 @@ export class Stop {
       () => null,
       (error: unknown) => ({ error }),
     );
-    await node.close();
-    return failure;
+    const loss = await node.close();
+    return loss === null ? failure : { error: loss };
   }
 }

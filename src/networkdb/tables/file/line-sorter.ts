@@ -4,6 +4,7 @@ import { locationKey } from '../../store/map-keys.ts';
 import { endOf, isExpiredStub } from '../../store/expired-stubs.ts';
 import { isExpiring, networkOf } from '../../store/keyspaces.ts';
 import { compareText } from '../../store/text-order.ts';
+import { canBeCut } from './damaged-lines.ts';
 import type { Sorting, Span } from './shrink.ts';
 import { roleOf } from './tables-file-text.ts';
 
@@ -79,11 +80,11 @@ export class LineSorter {
 
   /** Takes the next line. @param text - with its line feed, if it has one */
   add({ start, end }: Span, text: string): void {
-    if (text.trim() === '') return;
+    if (text.trim() === '') return void (this.#unreadable = null);
     const role = roleOf(text);
     const line: Line = { start, end, fate: 'kept' };
     if (role.kind === 'cut' && this.#unreadable !== null) this.#unreadable.fate = 'struck';
-    this.#unreadable = role.kind === 'unreadable' ? line : null;
+    this.#unreadable = role.kind === 'unreadable' && canBeCut(text) ? line : null;
     if (role.kind === 'cut' || role.kind === 'spare') return;
     if (role.kind === 'version') {
       if (this.#versions.has(text)) return;

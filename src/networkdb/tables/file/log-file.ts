@@ -5,9 +5,11 @@ import type {
   FileState,
   FileStore,
   FileStreams,
+  OpenLog,
   TextPiece,
 } from '../../../runtime/index.ts';
 import { FILE_STREAMS } from '../../../runtime/index.ts';
+import type { Silence } from './silence.ts';
 import { FileFullError, MAX_WHOLE_BYTES, sizeOf, wholeTexts } from './whole-texts.ts';
 
 /** A file of text that one process at a time appends to and replaces. It knows nothing of tables. */
@@ -21,6 +23,9 @@ export class LogFile {
   bytes = 0;
   /** The name of the node that had the lock when it was last found busy, if the lock tells it. */
   holder: string | null = null;
+  /** While this is set, an append leaves the file open for the next, if the `FileStore` supports that. */
+  staysOpen = false;
+  readonly #silence: Silence;
   readonly #files: FileStore;
   readonly #streams: FileStreams;
   readonly #lock: FileLock | undefined;
@@ -30,23 +35,30 @@ export class LogFile {
    */
   #lastState: FileState | null = null;
   #mayBeExposed: boolean;
+  #open: OpenLog | null = null;
 
   /** @param name - this node's name. The lock records it, so that other processes can tell who has the file */
-  constructor(files: FileStore, path: string, name: string, isTrusted = false) {
+  constructor(files: FileStore, path: string, name: string, silence: Silence, isTrusted = false) {
     const streams = files[FILE_STREAMS];
     this.path = path;
     this.isTrusted = this.#mayBeExposed = isTrusted;
     this.maxBytes = streams === undefined ? MAX_WHOLE_BYTES : Infinity;
+    this.#silence = silence;
     this.#files = files;
     this.#streams = streams ?? wholeTexts(files);
     this.#lock = files.lock?.(path, name);
   }
 
-  /** Takes or confirms the lock. See {@link FileLock.acquire}. */
+  get isOpen(): boolean {
+    return this.#open !== null;
+  }
+
+  /** Takes or confirms the lock, and closes the file, so that the next append checks it anew. See {@link FileLock.acquire}. */
   async acquire(): Promise<'kept' | 'taken' | 'busy'> {
     const lock = this.#lock;
+    await this.close();
     if (lock === undefined) return 'kept';
-    return new Promise((done) => {
+    return this.#call((done) => {
       lock.acquire((outcome, holder) => {
         if (outcome !== 'kept') this.#lastState = null;
         this.holder = holder === undefined || holder === '' ? null : holder;
@@ -58,7 +70,15 @@ export class LogFile {
   /** Frees the lock. Never rejects. */
   async release(): Promise<void> {
     const lock = this.#lock;
-    if (lock !== undefined) await new Promise<void>((done) => lock.release(done)).catch(() => null);
+    await this.close();
+    if (lock !== undefined) await this.#call<void>((done) => lock.release(done)).catch(() => null);
+  }
+
+  /** Closes the file, if an append has left it open. Never rejects, because all appends have been synced. */
+  async close(): Promise<void> {
+    const open = this.#open;
+    this.#open = null;
+    if (open !== null) await this.#silence.of(open.close()).catch(() => null);
   }
 
   /** Whether somebody else has changed or replaced the file since our last read or write. Never rejects. */
@@ -78,7 +98,7 @@ export class LogFile {
   async *read(): AsyncGenerator<string, void> {
     const size = { bytes: 0 };
     const found = await this.#stat();
-    const pieces = this.#streams.read(this.path, this.#mayBeExposed);
+    const pieces = this.#silence.ofEach(this.#streams.read(this.path, this.#mayBeExposed));
     yield* found === null ? measured(pieces, size) : pieces;
     this.bytes = (found ?? size).bytes;
     this.#lastState = this.bytes > 0 ? found : null;
@@ -88,27 +108,29 @@ export class LogFile {
     const [before, bytes] = [this.#lastState, sizeOf(piece)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
     this.#lastState = null;
-    await this.#streams.append(this.path, piece, this.#mayBeExposed);
+    const found = await this.#silence.of(this.#append(piece));
     this.bytes += bytes;
     if (bytes === 0) this.#lastState = before;
-    else await this.#noteState(before === null ? undefined : before.bytes + bytes);
+    else await this.#noteState(before === null ? undefined : before.bytes + bytes, found);
   }
 
   /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
   async replace(pieces: AsyncIterable<TextPiece> | Iterable<TextPiece>): Promise<void> {
     const size = { bytes: 0 };
-    await this.#streams.replace(this.path, measured(pieces, size));
+    await this.close();
+    await this.writeCopy(this.path, measured(pieces, size));
     this.bytes = size.bytes;
     await this.#noteState(size.bytes);
   }
 
-  async writeCopy(path: string, pieces: AsyncIterable<string>): Promise<void> {
-    await this.#streams.replace(path, pieces);
+  async writeCopy(path: string, pieces: AsyncIterable<TextPiece>): Promise<void> {
+    await this.#silence.of(this.#streams.replace(path, this.#silence.ofEach(pieces)));
   }
 
   /** Removes a copy, if the `FileStore` supports that. @returns whether there was one */
   async removeCopy(path: string): Promise<boolean> {
-    return (await this.#streams.volume?.remove(path)) ?? false;
+    const { volume } = this.#streams;
+    return volume !== undefined && this.#silence.of(volume.remove(path));
   }
 
   /** Removes the new file that a crash during a rewrite has left. */
@@ -121,7 +143,8 @@ export class LogFile {
     const { volume } = this.#streams;
     if (volume === undefined) return;
     this.#lastState = null;
-    await volume.edit(this.path, work);
+    await this.close();
+    await this.#silence.of(volume.edit(this.path, (file) => work(this.#watched(file))));
     await this.#noteState(undefined);
   }
 
@@ -153,16 +176,46 @@ export class LogFile {
     return exposure;
   }
 
+  /** @returns the file's state afterwards, if the append has found it */
+  async #append(piece: TextPiece): Promise<FileState | null> {
+    const byName = (): Promise<null> =>
+      this.#streams.append(this.path, piece, this.#mayBeExposed).then(() => null);
+    if (!this.staysOpen || this.#streams.open === undefined) return byName();
+    const open = (this.#open ??= await this.#streams.open(this.path, this.#mayBeExposed));
+    let found: FileState | null = null;
+    try {
+      found = await open.append(piece);
+    } finally {
+      if (found === null) await this.close();
+    }
+    // If the open file has been removed or replaced, the piece belongs in the one that has its name.
+    return found ?? byName();
+  }
+
+  #watched(file: EditedFile): EditedFile {
+    return {
+      size: file.size,
+      read: (at, buffer) => this.#silence.of(file.read(at, buffer)),
+      write: (at, bytes) => this.#silence.of(file.write(at, bytes)),
+      truncate: (size) => file.truncate(size),
+      sync: () => file.sync(),
+    };
+  }
+
+  #call<T>(begin: (done: (result: T) => void) => void): Promise<T> {
+    return this.#silence.of(new Promise<T>(begin));
+  }
+
   async #stat(): Promise<FileState | null> {
-    return new Promise<FileState | null>((done) => {
+    return this.#call<FileState | null>((done) => {
       if (this.#files.stat === undefined) done(null);
       else this.#files.stat(this.path, done);
     }).catch(() => null);
   }
 
   /** @param bytes - the size that our write should have left, if known */
-  async #noteState(bytes: number | undefined): Promise<void> {
-    const found = await this.#stat();
+  async #noteState(bytes: number | undefined, known: FileState | null = null): Promise<void> {
+    const found = known ?? (await this.#stat());
     this.#lastState = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
     this.bytes = this.#lastState?.bytes ?? this.bytes;
   }

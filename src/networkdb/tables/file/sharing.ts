@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { runsRelease3 } from '../../replica/peers/kinds.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 
 /*
@@ -11,7 +12,7 @@ import { keyspacesFor } from '../../store/keyspaces.ts';
  * its lock and save them ourselves.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'store'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'replica' | 'store'>;
 
 /** How long a member needs to receive a change and to save it. */
 const SAVING_MS = 2_000;
@@ -22,6 +23,9 @@ const SAVING_MS = 2_000;
 const MEETING_MS = 4_000;
 /** A process first creates the lock, and then writes its name into it. A busy one can need this long in between. */
 const NAMING_MS = 1_000;
+
+/** How long a node waits for the lock. It is a little longer than the lock of a dead process lasts. */
+export const ORPHANED_MS = 11_000;
 
 /** Tells a node without the lock whether the holder saves its entries. */
 export class Sharing {
@@ -68,6 +72,22 @@ export class Sharing {
   get isLast(): boolean {
     const { localName } = this.#state;
     return this.#lastMembers?.every((names) => names.every((it) => it === localName)) ?? false;
+  }
+
+  /** The networks whose latest changes the holder may not have saved. */
+  get unsaved(): string[] {
+    return [...this.#unsaved.keys()];
+  }
+
+  /** What the file says to a flush (`SaveAnswer`). Null if the holder neither saves the network nor gives way. */
+  answerFor(network: string): 'none' | 'elsewhere' | 'later' | null {
+    const { attachments, clock, nodes, replica } = this.#state;
+    const holder = replica.lockHolder;
+    if (holder !== null && nodes.isActive(holder)) {
+      if (!runsRelease3(this.#state, holder)) return 'none';
+      if (attachments.isHolder(network, holder)) return 'elsewhere';
+    }
+    return clock.now() - (this.#unservedSince ?? Infinity) < ORPHANED_MS ? 'later' : null;
   }
 
   changed(network: string): void {

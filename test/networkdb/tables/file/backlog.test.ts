@@ -4,10 +4,15 @@ import { test } from 'node:test';
 import { Backlog } from '../../../../src/networkdb/tables/file/backlog.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 
+function backlogOn(clock: VirtualClock): Backlog {
+  const onLate = (): void => assert.fail('reported as late');
+  return new Backlog(clock, { onLate, isComplete: () => true, confirm: () => undefined });
+}
+
 test('changes that another process saves are never reported as late', () => {
   const clock = new VirtualClock();
-  const backlog = new Backlog(clock, () => assert.fail('reported as late'));
-  backlog.changed();
+  const backlog = backlogOn(clock);
+  backlog.queued();
   backlog.forget();
   clock.runFor(10_000);
   assert.equal(clock.pendingCount, 0);
@@ -15,11 +20,11 @@ test('changes that another process saves are never reported as late', () => {
 
 test('a closed file keeps no timer, whether changes came before or after', () => {
   for (const steps of [
-    ['changed', 'stop'],
-    ['stop', 'changed'],
+    ['queued', 'stop'],
+    ['stop', 'queued'],
   ] as const) {
     const clock = new VirtualClock();
-    const backlog = new Backlog(clock, () => undefined);
+    const backlog = backlogOn(clock);
     for (const step of steps) backlog[step]();
     assert.equal(clock.pendingCount, 0);
   }

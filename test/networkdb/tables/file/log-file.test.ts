@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
+import { Silence } from '../../../../src/networkdb/tables/file/silence.ts';
 import type { FileState, FileStore } from '../../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
@@ -24,7 +25,7 @@ function fileWith(text: string) {
     stat: (_, done) => done(state()),
     lock: () => ({ acquire: (done) => done('taken'), release: (done) => done() }),
   };
-  return { disk, file: new LogFile(store, 'tables', 'a') };
+  return { disk, file: new LogFile(store, 'tables', 'a', new Silence(new VirtualClock())) };
 }
 
 test('a change by somebody else is noticed after each kind of write, and an own write is none', async () => {
@@ -78,7 +79,7 @@ test('a store that cannot change a file in place skips that without an error', a
 test('an own change in place is not taken for that of somebody else, even if it fails halfway', async () => {
   for (const fails of [false, true]) {
     const [disk, clock] = [new SmallVolume(), new VirtualClock()];
-    const file = new LogFile(disk.store(clock), 'tables', 'a');
+    const file = new LogFile(disk.store(clock), 'tables', 'a', new Silence(new VirtualClock()));
     const appended = file.append('abc');
     clock.runFor(1);
     await appended;

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../../../src/index.ts';
 import { Compaction } from '../../../../src/networkdb/tables/file/compaction.ts';
 import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
+import { Silence } from '../../../../src/networkdb/tables/file/silence.ts';
 import type { Clock } from '../../../../src/runtime/index.ts';
 import { slow, slowAfterFirst } from '../../../support/slow.ts';
 import type { start } from './disk.ts';
@@ -98,7 +99,7 @@ slow('a file that only grows is never rewritten, and a busy one once in 90 s', a
 
 test('purges of a large file are a second apart for each megabyte', () => {
   const clock = { now: () => 0 } as Clock;
-  const file = new LogFile(new Disk().store(clock), PATH, 'n1', false);
+  const file = new LogFile(new Disk().store(clock), PATH, 'n1', new Silence(clock));
   const compaction = new Compaction(file, clock);
   Object.defineProperty(compaction.needed, 'bytes', { value: 307_200_000 });
   assert.equal(compaction.msToPurge, Infinity);

@@ -9,6 +9,7 @@ import { metrics } from '../../../../src/tools/diagnostics/index.ts';
 import type { Table } from '../../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../../src/index.ts';
 import { LogFile } from '../../../../src/networkdb/tables/file/log-file.ts';
+import { Silence } from '../../../../src/networkdb/tables/file/silence.ts';
 import { logHead } from '../../../../src/networkdb/tables/file/tables-file-text.ts';
 import {
   MAX_WHOLE_BYTES,
@@ -18,7 +19,7 @@ import {
 import type { Clock, FileStore, FileStreams } from '../../../../src/runtime/index.ts';
 import { FILE_STREAMS } from '../../../../src/runtime/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
-import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { MemoryFiles, simulate, VirtualClock } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import { entryOf } from './lines.ts';
 
@@ -190,7 +191,7 @@ slow('a store with only read, append and write works, and its limit is a metric'
 // @shows lifetimes-11
 test('a store of whole texts is never given more than it can read back', async () => {
   const refuse = (): never => assert.fail('written');
-  const file = new LogFile({ read: refuse, append: refuse, write: refuse }, PATH, 'a');
+  const file = new LogFile({ read: refuse, append: refuse, write: refuse }, PATH, 'a', new Silence(new VirtualClock()));
   file.bytes = MAX_WHOLE_BYTES - 1;
   await assert.rejects(file.append('ab'), { code: 'ERR_FILE', message: /would be larger than/ });
 });

@@ -77,6 +77,20 @@ export class AckProgress {
     return number > (this.reconciliations.get('')?.upTo ?? 0) && this.lastGap(number) === number;
   }
 
+  /**
+   * Whether the member holds the writes up to a number once it has applied what is queued on its link.
+   *
+   * @param tables - undefined for all
+   */
+  coversAll(upTo: number, tables: readonly string[] | undefined): boolean {
+    const lastGap = this.lastGap(upTo);
+    const isReconciled = (name: string): boolean => {
+      const record = this.reconciliations.get(name);
+      return record?.waiting === null && record.upTo >= lastGap;
+    };
+    return this.forwarded.isEmpty && (isReconciled('') || tables?.every(isReconciled) === true);
+  }
+
   /** Returns the highest number up to `upTo` that was not passed to `queued`, or 0 if all were. */
   lastGap(upTo: number): number {
     const run = this.#runs.findLast(({ first }) => first <= upTo);

@@ -1,0 +1,44 @@
+import { listed } from '../../../memberlist/index.ts';
+import { TransportError } from '../../../runtime/index.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
+import type { Unsaved } from '../../tables/file/tables-file.ts';
+import type { TableEngine } from '../engine/engine.ts';
+
+/*
+ * What the members that stay mean for the tables file of a node that ends. If one of them saves another file, this one
+ * will soon be old. And changes that this file could not take are lost only if nobody stays.
+ */
+
+type Parts = Pick<TableEngine, 'router' | 'state'>;
+
+/** The other holders of a network that have not said that they are leaving too, as a hand-over makes them do. */
+export function stayingHolders({ router, state }: Parts, network: string): string[] {
+  return otherHolders(state, network).filter(
+    (name) => router.outboxes.find(network, name)?.isLeaving !== true,
+  );
+}
+
+/** Marks the networks that a member goes on saving in another file (`tables/file/old-marks.ts`). */
+export function markOldCopies(parts: Parts): void {
+  const { attachments, replica, store } = parts.state;
+  for (const network of store.lastingNetworks()) {
+    const hasOtherFile = (name: string): boolean =>
+      name !== replica.lockHolder && attachments.peer(name, network)?.file === 'own';
+    if (stayingHolders(parts, network).some(hasOtherFile)) replica.setOld(network, true);
+  }
+}
+
+/** The networks whose lasting entries live on in another member. Call it after a hand-over that has not timed out. */
+export function survivingNetworks(parts: Parts): Set<string> {
+  const networks = parts.state.store.lastingNetworks();
+  return new Set(networks.filter((it) => stayingHolders(parts, it).length > 0));
+}
+
+/** The error of a stop that has lost changes, or null if it has not. */
+export function lossOf(unsaved: Unsaved | null, surviving: ReadonlySet<string>): Error | null {
+  const networks = unsaved?.networks.filter((it) => !surviving.has(it)) ?? [];
+  if (unsaved === null || networks.length === 0) return null;
+  const { path, reason } = unsaved;
+  const text = `the latest changes to ${listed(networks)} are lost: no member that stays has them, and they are not in the tables file ${path}: ${reason}`;
+  return new TransportError('ERR_FILE', text, { path, networks });
+}

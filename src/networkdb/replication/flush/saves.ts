@@ -1,0 +1,244 @@
+import type { SaveAnswer, WriteAck } from '../../../codec/index.ts';
+import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
+import { listed } from '../../../memberlist/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import { runsRelease3 } from '../../replica/peers/kinds.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
+import { isLasting } from '../../store/keyspaces.ts';
+import type { Outbox } from '../spread/outboxes/outbox.ts';
+import type { OnAck } from '../spread/outboxes/table-lane.ts';
+import type { Router } from '../spread/router.ts';
+import type { Steps } from '../steps.ts';
+import { runSteps, wait, waitForEach } from '../steps.ts';
+import type { Confirmations } from './confirmations.ts';
+import type { LatestWrite } from './latest-writes.ts';
+import { LatestWrites } from './latest-writes.ts';
+
+/*
+ * Makes a flush of lasting writes wait until one tables file has them. That is this node's own file, which syncs while
+ * the members confirm. If there is none, or it fails or is slow, the flush asks the other holders that have one, one more
+ * at each step of its timer.
+ *
+ * The question is a barrier of the kind `save` behind the writes, so it takes no round trip of its own. If the link has
+ * not carried all writes, the member must confirm them first. Members of 2.0 cannot answer, so their files count as none.
+ */
+
+type Context = Uses<
+  'attachments' | 'life' | 'localName' | 'networks' | 'nodes' | 'replica' | 'store'
+>;
+
+interface Parts {
+  readonly state: Context;
+  readonly confirmations: Confirmations;
+  readonly router: Router;
+}
+
+/** What a flush is about. */
+export interface SaveTask {
+  readonly network: string;
+  readonly tables: readonly string[] | undefined;
+  readonly durable: true | undefined;
+  /** Called when `Saving.outcome` may have changed. */
+  readonly onNews: () => void;
+}
+
+const NO_FILE = 'no member that holds them has one: set NETWORKDB_TABLES_FILE or the option tables.file';
+
+/** How long a file may take before another is asked too. The pause doubles, because the answers may only be far away. */
+const HEDGE_MS = 50;
+const MAX_PAUSE_MS = 400;
+
+/** Finds the files for the flushes of a node. */
+export class Saves {
+  readonly #parts: Parts;
+  readonly #writes: LatestWrites;
+  /** The other member that has saved last. It is asked first, so that flushes share its syncs and avoid a sick disk. */
+  readonly #favourite = { name: '' };
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#writes = new LatestWrites(parts.state);
+  }
+
+  /** Covers the lasting writes that this node has made so far. */
+  create(task: SaveTask): Saving {
+    const writes = this.#writes.of(task.network, task.tables);
+    return new Saving(this.#parts, task, writes, this.#favourite);
+  }
+}
+
+/** One flush's wait for a file. */
+export class Saving {
+  readonly #parts: Parts;
+  readonly #task: SaveTask;
+  readonly #writes: readonly LatestWrite[];
+  readonly #favourite: { name: string };
+  /** The number of the latest write that no file is known to have, or 0. */
+  readonly #upTo: number;
+  /** By member, this node included. One that is missing has yet to be asked. */
+  readonly #answers = new Map<string, SaveAnswer | 'asked'>();
+  readonly #cancels: (() => void)[] = [];
+  #ownFailure = '';
+  #timer: Timer | null = null;
+  #isStopped = false;
+
+  constructor(
+    parts: Parts,
+    task: SaveTask,
+    writes: readonly LatestWrite[],
+    favourite: { name: string },
+  ) {
+    this.#parts = parts;
+    this.#task = task;
+    this.#writes = writes;
+    this.#favourite = favourite;
+    this.#upTo = writes.reduce((most, it) => (it.saved ? most : Math.max(most, it.number)), 0);
+  }
+
+  /** The members whose files have the writes, or a text that says why the flush fails. Null while it waits. */
+  get outcome(): readonly string[] | string | null {
+    if (this.#upTo === 0) return commonTo(this.#writes.map((it) => it.saved ?? []));
+    const savers = this.#saying('saved');
+    if (savers.length > 0) return savers;
+    const answers = this.#candidates().map((name) => this.#answers.get(name) ?? 'asked');
+    if (answers.includes('asked') || answers.includes('later')) return null;
+    if (answers.includes('failed')) return this.#failures().join('; ');
+    if (answers.includes('elsewhere')) return null;
+    return this.#task.durable === true ? NO_FILE : [];
+  }
+
+  /** Says what it waits for. */
+  get reason(): string {
+    const open = this.#candidates().filter((name) => this.#answers.get(name) !== 'failed');
+    return [`no confirmation from the file of ${listed(open)}`, ...this.#failures()].join('; ');
+  }
+
+  /** Call this once the flush has put its writes on the links. */
+  start(): void {
+    if (!this.#isStopped && this.outcome === null) this.#step(HEDGE_MS);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    for (const cancel of this.#cancels) cancel();
+  }
+
+  /** Asks one more file, and once more those that could not say yet. */
+  #step(pauseMs: number): void {
+    this.#timer = this.#parts.state.life.after(pauseMs, () => {
+      this.#step(Math.min(2 * pauseMs, MAX_PAUSE_MS));
+      if (!this.#isStopped) this.#task.onNews();
+    });
+    const undecided = [...this.#saying('later'), ...this.#saying('elsewhere')];
+    this.#askNext();
+    for (const name of this.#candidates()) if (undecided.includes(name)) this.#ask(name);
+  }
+
+  #askNext(): void {
+    const next = this.#candidates().find((name) => !this.#answers.has(name));
+    if (next !== undefined) this.#ask(next);
+  }
+
+  #ask(name: string): void {
+    if (this.#isStopped) return;
+    const { localName, replica } = this.#parts.state;
+    const isFirst = !this.#answers.has(name);
+    this.#answers.set(name, 'asked');
+    const hear = (answer: SaveAnswer): void => this.#hear(name, answer, isFirst);
+    if (name !== localName) return runSteps(this.#askMember(name), hear);
+    const cancel = replica.disk?.whenSaved(this.#task.network, this.#upTo, (answer) => {
+      if (typeof answer !== 'string') this.#ownFailure = answer.message;
+      hear(typeof answer === 'string' ? answer : 'failed');
+    });
+    if (cancel !== undefined) this.#cancels.push(cancel);
+  }
+
+  #hear(name: string, answer: SaveAnswer, isFirst: boolean): void {
+    if (this.#isStopped) return;
+    this.#answers.set(name, answer);
+    if (answer === 'saved') {
+      for (const write of this.#writes) write.saved ??= [name];
+      if (name !== this.#parts.state.localName) this.#favourite.name = name;
+    } else if (isFirst && this.#saying('saved').length === 0) this.#askNext();
+    this.#task.onNews();
+  }
+
+  *#askMember(member: string): Steps<SaveAnswer> {
+    const { numbers, outboxes } = this.#parts.router;
+    const { network, tables } = this.#task;
+    if (!outboxes.of(network, member).progress.coversAll(numbers.latest(network), tables))
+      yield* wait((done) => this.#confirm(member, done));
+    const outbox = outboxes.of(network, member);
+    const { progress } = outbox;
+    const answers = (yield* sendSaveBarriers(outbox, tables)).map((ack) => ack?.save ?? 'later');
+    // New progress means that the member may have refused or lost a write.
+    if (outbox.progress !== progress) return 'later';
+    return answers.find((it) => it !== 'saved') ?? 'saved';
+  }
+
+  #confirm(member: string, done: () => void): void {
+    const { network, tables } = this.#task;
+    const confirmation = this.#parts.confirmations.create({
+      network,
+      scope: { tables },
+      members: () => this.#candidates().filter((name) => name === member),
+      checksLeavers: true,
+      onProgress: () => {
+        if (!confirmation.outcomes.has(member)) return;
+        confirmation.stop();
+        done();
+      },
+      onLeft: () => undefined,
+    });
+    this.#cancels.push(() => confirmation.stop());
+    confirmation.start();
+  }
+
+  /** The live holders with a file, in the order in which they are asked. */
+  #candidates(): string[] {
+    const { state } = this.#parts;
+    const { attachments, localName, replica } = state;
+    const { network } = this.#task;
+    const rank = (name: string): number => {
+      if (attachments.peer(name, network)?.file !== 'own') return name === replica.lockHolder ? 2 : 4;
+      if (name === this.#favourite.name) return 0;
+      return attachments.isReady(network, name) ? 1 : 3;
+    };
+    const others = otherHolders(state, network)
+      .filter((it) => attachments.peer(it, network)?.file !== undefined && runsRelease3(state, it))
+      .sort((a, b) => rank(a) - rank(b));
+    return replica.disk === null ? others : [localName, ...others];
+  }
+
+  #saying(answer: SaveAnswer): string[] {
+    return [...this.#answers.keys()].filter((name) => this.#answers.get(name) === answer);
+  }
+
+  #failures(): string[] {
+    const others = this.#saying('failed').filter((name) => name !== this.#parts.state.localName);
+    return [
+      ...(this.#ownFailure === '' ? [] : [this.#ownFailure]),
+      ...(others.length === 0 ? [] : [`the file of ${listed(others)} cannot be written`]),
+    ];
+  }
+}
+
+/** Puts a barrier of the kind `save` behind the lasting writes that the member may not have applied yet. */
+function sendSaveBarriers(
+  outbox: Outbox,
+  tables: readonly string[] | undefined,
+): Steps<(WriteAck | null)[]> {
+  const lanes = [...outbox.lanes.values()].filter(
+    ({ kind: { keyspace, mode, table }, needsBarrier }) =>
+      needsBarrier && mode === 'store' && isLasting(keyspace) && (tables?.includes(table) ?? true),
+  );
+  if (lanes.length > 0)
+    return waitForEach(lanes, (lane, done: OnAck) => outbox.sendSaveBarrier(lane, done));
+  return waitForEach([outbox], (it, done: OnAck) => it.ask('\0', WRITES_KIND.save, NO_BYTES, done));
+}
+
+function commonTo([first = [], ...rest]: readonly (readonly string[])[]): readonly string[] {
+  return first.filter((name) => rest.every((names) => names.includes(name)));
+}

@@ -1,0 +1,51 @@
+import type { Network, Table } from '../../src/index.ts';
+import { utf8 } from '../../src/index.ts';
+import type { Clock, FileStore } from '../../src/runtime/index.ts';
+import { TransportError } from '../../src/runtime/index.ts';
+import type { SimNode, SpawnOptions, World } from '../../src/simulator/index.ts';
+import { MemoryFiles } from '../../src/simulator/index.ts';
+
+export const TABLES = '/data/tables';
+
+/** A disk whose writes a test makes fail or hang. */
+export class FaultyDisk extends MemoryFiles {
+  fault: 'full' | 'hangs' | null = null;
+  appends = 0;
+
+  override store(clock: Clock): FileStore {
+    const store = super.store(clock);
+    const faulty =
+      (method: 'append' | 'write'): FileStore['write'] =>
+      (path, text, done) => {
+        if (method === 'append') this.appends += 1;
+        if (this.fault === null) store[method](path, text, done);
+        else if (this.fault === 'full')
+          done(new TransportError('ERR_FILE', 'ENOSPC', { cause: { code: 'ENOSPC' } }));
+      };
+    return { ...store, append: faulty('append'), write: faulty('write') };
+  }
+}
+
+export interface Saver {
+  readonly node: SimNode;
+  readonly network: Network;
+  readonly settings: Table<string>;
+  readonly warnings: string[];
+}
+
+/** Starts a member of a network, with a tables file on a disk or without one. */
+export async function startOn(
+  world: World,
+  files: MemoryFiles | null,
+  { name = 'shop', ...options }: Omit<SpawnOptions, 'config'> = {},
+): Promise<Saver> {
+  const node = await world.spawn({
+    ...options,
+    ...(files !== null && { files, config: { tables: { file: TABLES } } }),
+  });
+  const warnings: string[] = [];
+  node.db.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));
+  const network = await node.db.joinNetwork(name);
+  const settings = network.table('settings', utf8(), { lifetime: 'network' });
+  return { node, network, settings, warnings };
+}
