@@ -104,6 +104,11 @@ export function closedPorts(host: string): BootstrapBlocker {
   return { kind: 'closedPorts', host, text, cure };
 }
 
+export function closedBesideOldCopy(host: string): BootstrapBlocker {
+  const text = `it has only an old copy from a tables file, and the seed ${host}, which may have a newer one, is not running`;
+  return { ...closedPorts(host), text };
+}
+
 export function silentHost(
   host: string,
   contact: SilentHost['contact'],

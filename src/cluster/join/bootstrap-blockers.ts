@@ -1,7 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import type { BootstrapBlocker, LocalSuspect } from './blockers.ts';
-import { rejectingLocalProcess, silentLocalProcess } from './blockers.ts';
+import { closedBesideOldCopy, rejectingLocalProcess, silentLocalProcess } from './blockers.ts';
 import type { LocalProcesses } from './local-processes.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import type { Joining, KnownHosts } from './readiness-evidence.ts';
@@ -38,7 +38,9 @@ export function bootstrapBlockers(context: Context, joining?: Joining): Bootstra
   // replica's own answer.
   const awaited = isOwnService ? localProcesses.awaited : [];
   const workers = [...emptyLocalPorts(context), ...awaited].filter((it) => !isStranger(it));
+  const closed = joining?.hasOldCopy === true ? context.seeds.closedSeeds() : [];
   const blockers = [
+    ...closed.map(({ host }) => closedBesideOldCopy(host)),
     ...blockersAt([...workers, ...strangers]),
     ...seedBlockers(
       context,

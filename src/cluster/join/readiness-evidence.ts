@@ -16,6 +16,8 @@ export interface Joining {
   readonly isServing: boolean;
   /** Set if it is not, but a peer is. */
   readonly cluster?: KnownHosts | undefined;
+  /** Whether a member that is down probably has newer entries, so that a closed port is no answer. */
+  readonly hasOldCopy?: boolean;
 }
 
 /** The hosts of live and of failed members, except those on which a holder of the network has failed. */

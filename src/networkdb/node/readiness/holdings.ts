@@ -50,7 +50,7 @@ export class Holdings {
   }
 
   /** A joiner counts the entries that it is about to get, because their sender may leave before later news has spread. */
-  atJoin(network: string): Pick<OwnAttachment, 'file' | 'holdsLasting'> {
+  atJoin(network: string): Pick<OwnAttachment, 'file' | 'holdsLasting' | 'savedCopy'> {
     const { attachments, replica } = this.#state;
     const holdsLasting =
       replica.liveLasting(network) > 0 ||
@@ -58,7 +58,7 @@ export class Holdings {
         (it) => attachments.peer(it, network)?.holdsLasting === true && replica.nodes.isActive(it),
       );
     if (holdsLasting) this.#held.add(network);
-    return { holdsLasting, file: replica.file };
+    return { holdsLasting, file: replica.file, savedCopy: replica.savedCopyOf(network) };
   }
 
   /**

@@ -6,8 +6,9 @@ import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Obstacle } from './obstacles.ts';
 import { limitMsOf, seedsObstacle, tablesObstacle } from './obstacles.ts';
+import { OLD_FILE, OldFiles } from './old-files.ts';
 import type { Patience } from './seed-wait.ts';
-import { isUnlimited, WaitedTime } from './seed-wait.ts';
+import { isUnlimited, longestSeedWait, WaitedTime } from './seed-wait.ts';
 import { silentHolderWait } from './silent-holders.ts';
 import type { Company } from './smaller-side.ts';
 import { SmallerSide } from './smaller-side.ts';
@@ -49,6 +50,7 @@ export class JoinAttempt {
   readonly #join: Join;
   readonly #own: OwnAttachment;
   readonly #smallerSide: SmallerSide;
+  readonly #oldFiles: OldFiles;
 
   constructor(parts: StandingParts, join: Join, need: Need) {
     const { clock, membership } = parts.state;
@@ -58,6 +60,7 @@ export class JoinAttempt {
     this.since = clock.now();
     this.tables = new TableFetch(parts, join.own, join.copy, need);
     this.waited = new WaitedTime(membership.readiness);
+    this.#oldFiles = new OldFiles(parts.state, join.own);
     this.#smallerSide = new SmallerSide(parts.state, join.own.network);
   }
 
@@ -92,7 +95,7 @@ export class JoinAttempt {
     const doubt =
       (obstacle?.cause === 'seeds' ? obstacle.doubt : undefined) ?? this.#doubtOfStart();
     if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
-    return { isReady: true, doubt };
+    return { isReady: true, doubt: this.#hasOnlyOldFiles ? OLD_FILE : doubt };
   }
 
   /** Counts a second of waiting. @returns whether an answer of the seeds could end the wait */
@@ -118,6 +121,7 @@ export class JoinAttempt {
   /** Like `obstacle`, but also asks the silent holders whether they still run. */
   #probe(): Obstacle | null {
     this.tables.noteHolders();
+    this.#oldFiles.noteHolders();
     const ofTables = this.#obstacleOfTables();
     if (ofTables !== null) return ofTables;
     const holders = this.#silentHolders();
@@ -141,7 +145,14 @@ export class JoinAttempt {
     }
     if (silentHolders.length > 0) return { cause: 'seeds', ...silentHolderWait(silentHolders) };
     if (!this.#mayHaveOldCopy) return null;
+    if (this.#hasOnlyOldFiles)
+      return longestSeedWait(this.blockers, { ...this.#patience(), hasSavedCopy: true });
     return this.#smallerSide.obstacle(this.#company(), this.#patience());
+  }
+
+  get #hasOnlyOldFiles(): boolean {
+    const isIgnored = this.#parts.state.options.silentSeeds === 'ignore';
+    return !isIgnored && !this.tables.hasReadyTables && this.#oldFiles.areAllOld;
   }
 
   /** Whether all that this node has seen of the network is a copy from others, who may have been cut off. */
@@ -161,7 +172,7 @@ export class JoinAttempt {
     const { membership, nodes, replica } = this.#parts.state;
     const { network } = this.#own;
     const isAlone = sourcesOf(this.#parts.state, network).length === 0;
-    const joining = { network, isAlone, isServing };
+    const joining = { network, isAlone, isServing, hasOldCopy: this.#hasOnlyOldFiles };
     if (isServing || !hasReadyPeer) return membership.readiness.bootstrapBlockers(joining);
     // A holder's closed port may be a policy that refuses this node.
     const held = new Set(replica.failureReports.holders(network).map((it) => it.address.host));
