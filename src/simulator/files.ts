@@ -53,7 +53,12 @@ export class MemoryFiles {
 
   /** Returns a file store that schedules its callbacks on the given clock. */
   store(clock: Clock): FileStore {
-    const change = (path: string, text: string, syncMs: number, done: (error: null) => void): void => {
+    const change = (
+      path: string,
+      text: string,
+      syncMs: number,
+      done: (error: null) => void,
+    ): void => {
       const synced = this.#synced.get(path) ?? this.get(path) ?? '';
       this.set(path, text);
       if (syncMs === 0) return done(null);
@@ -110,7 +115,8 @@ function afterPowerCut(synced: string, written: string): string {
   if (randomBelow(random, 3) === 0) return synced;
   if (!written.startsWith(synced)) return randomBelow(random, 2) === 0 ? synced : written;
   const between = (from: number, to: number): number => from + randomBelow(random, to - from + 1);
-  const end = randomBelow(random, 2) === 0 ? written.length : between(synced.length, written.length);
+  const end =
+    randomBelow(random, 2) === 0 ? written.length : between(synced.length, written.length);
   if (randomBelow(random, 2) === 0) return written.slice(0, end);
   // The size has reached the disk, but a block has not.
   const from = between(synced.length, end);

@@ -39,7 +39,11 @@ async function killUnderLoad(files: readonly string[], round: number): Promise<[
 async function savedIn(files: readonly string[]): Promise<Map<string, number>> {
   const saved = new Map<string, number>();
   for (const file of new Set(files.filter((it) => it !== ''))) {
-    await using db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, tables: { file } });
+    await using db = await NetworkDB.create({
+      bindAddress: '127.0.0.1',
+      bindPort: 0,
+      tables: { file },
+    });
     db.on('warning', ({ message }) => assert.match(message, /was cut off/));
     const orders = (await db.joinNetwork('shop')).table('orders', utf8(), { lifetime: 'network' });
     for (const [key, value] of orders)
@@ -49,15 +53,19 @@ async function savedIn(files: readonly string[]): Promise<Map<string, number>> {
 }
 
 for (const [layout, names] of Object.entries(LAYOUTS)) {
-  slow(`no confirmed write is missing after kills of all members: ${layout}`, NEEDS_UNIX, async () => {
-    using folder = mkdtempDisposableSync(join(tmpdir(), 'networkdb-kills-'));
-    const files = names.map((name) => name && join(folder.path, name));
-    const confirmed: [string, number][] = [];
-    for (let round = 0; round < smallOr(3, 20); round += 1) {
-      confirmed.push(...(await killUnderLoad(files, round)));
-      const saved = await savedIn(files);
-      const missing = confirmed.filter(([key, number]) => (saved.get(key) ?? 0) < number);
-      assert.deepEqual(missing, [], `after kill ${round + 1}`);
-    }
-  });
+  slow(
+    `no confirmed write is missing after kills of all members: ${layout}`,
+    NEEDS_UNIX,
+    async () => {
+      using folder = mkdtempDisposableSync(join(tmpdir(), 'networkdb-kills-'));
+      const files = names.map((name) => name && join(folder.path, name));
+      const confirmed: [string, number][] = [];
+      for (let round = 0; round < smallOr(3, 20); round += 1) {
+        confirmed.push(...(await killUnderLoad(files, round)));
+        const saved = await savedIn(files);
+        const missing = confirmed.filter(([key, number]) => (saved.get(key) ?? 0) < number);
+        assert.deepEqual(missing, [], `after kill ${round + 1}`);
+      }
+    },
+  );
 }

@@ -18,7 +18,10 @@ const EPISODES = ['leave', 'exit'] as const satisfies StepKind[];
 const ROUNDS: readonly Layout[] = [...LAYOUTS, 'shared', 'shared'];
 
 /** In these, all members lose their power (`blackout`). */
-const POWER_CUTS = (['each', 'shared', 'one'] as const).map((layout) => ({ kind: 'blackout' as const, layout }));
+const POWER_CUTS = (['each', 'shared', 'one'] as const).map((layout) => ({
+  kind: 'blackout' as const,
+  layout,
+}));
 
 /** The faults of the paths that such a run takes over from its seed. */
 const OF_PATHS: readonly Fault[] = ['loss', 'jitter', 'duplicates', 'reorder'];
@@ -36,18 +39,16 @@ export function isEndingsSeed(seed: number): boolean {
 /** Turns the settings of a seed into the plan of such a run. A step's `other` is the index of its layout. */
 export function endingsPlanOf(drawn: Settings, below: Below): Plan {
   const ends = ROUNDS.flatMap((layout) => EPISODES.map((kind) => ({ kind, layout })));
-  const steps = [...ends, ...POWER_CUTS].map(
-    ({ kind, layout }, id): Step => {
-      return {
-        id,
-        kind,
-        node: 0,
-        other: LAYOUTS.indexOf(layout),
-        key: below(1 << 16),
-        ms: below(500),
-      };
-    },
-  );
+  const steps = [...ends, ...POWER_CUTS].map(({ kind, layout }, id): Step => {
+    return {
+      id,
+      kind,
+      node: 0,
+      other: LAYOUTS.indexOf(layout),
+      key: below(1 << 16),
+      ms: below(500),
+    };
+  });
   const faults = [...drawn.faults.filter((fault) => OF_PATHS.includes(fault)), ...EPISODES];
   const own = { isEndings: true, isPrompt: false, faults, nodes: 2 + below(5) } as const;
   return { settings: { ...drawn, ...own, lossRate: LOSS_SHARE * drawn.lossRate }, steps };

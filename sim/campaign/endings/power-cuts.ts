@@ -63,7 +63,11 @@ export async function cutPower(stage: Stage, step: Step): Promise<void> {
   const { settings, world } = stage;
   const random = new SeededRandom(step.key);
   const oneOf = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
-  const [layout, syncMs, bytes] = [LAYOUTS[step.other] as Layout, oneOf(SYNC_MS), oneOf(VALUE_BYTES)];
+  const [layout, syncMs, bytes] = [
+    LAYOUTS[step.other] as Layout,
+    oneOf(SYNC_MS),
+    oneOf(VALUE_BYTES),
+  ];
   world.note(`episode ${step.id}: power cuts, files: ${layout}, ${syncMs} ms, ${bytes} bytes`);
   const disks = disksFor(layout, settings.nodes, () => new WatchedDisk({ syncMs }));
   const isRewriting = (): boolean => disks.some((disk) => disk?.isRewriting === true);
@@ -77,7 +81,10 @@ export async function cutPower(stage: Stage, step: Step): Promise<void> {
     const loss = (): string | undefined => replicas.map((it) => ledger.lossAt(it)).find(Boolean);
     for (let ms = 0; ms < RECOVERY_MS && loss() !== undefined; ms += 500) await world.sleep(500);
     stage.check('durable', loss() === undefined, `after power cut ${cut}, ${loss()}`);
-    if (cut === CUTS) return void (await Promise.all(replicas.map(({ node }) => node.db.close())));
+    if (cut === CUTS) {
+      await Promise.all(replicas.map(({ node }) => node.db.close()));
+      return;
+    }
 
     await world.sleep(1_000);
     for (const [at, replica] of replicas.entries())

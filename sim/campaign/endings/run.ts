@@ -17,7 +17,8 @@ export async function runEndings({ settings, steps }: Plan, o: RunOptions): Prom
       reapEntryMs,
       cast: (world) => new Stage(world, settings, program),
       async live(stage) {
-        for (const step of steps) await (step.kind === 'blackout' ? cutPower : endCluster)(stage, step);
+        for (const step of steps)
+          await (step.kind === 'blackout' ? cutPower : endCluster)(stage, step);
       },
     },
     o,

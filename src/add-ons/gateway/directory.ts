@@ -46,7 +46,8 @@ export class GatewayDirectory {
     this.#settings.set(RATE, ms);
     // A write of an unchanged value overrides another gateway's earlier write only if it is flushed. The write spreads
     // even if the flush fails.
-    if (isRepeat) this.#network.flush({ tables: [this.#settings.name], durable: false }).catch(() => undefined);
+    if (isRepeat)
+      this.#network.flush({ tables: [this.#settings.name], durable: false }).catch(() => undefined);
     this.#agreedMs = ms;
   }
 

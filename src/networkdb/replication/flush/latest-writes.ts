@@ -26,7 +26,7 @@ export class LatestWrites {
   readonly #tables: PerNetwork<Map<string, LatestWrite>>;
 
   constructor({ localName, networks, store }: Context) {
-    this.#tables = networks.untilReaped(() => new Map());
+    this.#tables = networks.untilReaped(() => new Map<string, LatestWrite>());
     store.watchers.push({
       stored: ({ isTouchedHere, keyspace, owner, table }) => {
         if (!isLasting(keyspace) || (owner !== localName && !isTouchedHere)) return;

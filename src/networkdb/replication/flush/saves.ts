@@ -43,7 +43,8 @@ export interface SaveTask {
   readonly onNews: () => void;
 }
 
-const NO_FILE = 'no member that holds them has one: set NETWORKDB_TABLES_FILE or the option tables.file';
+const NO_FILE =
+  'no member that holds them has one: set NETWORKDB_TABLES_FILE or the option tables.file';
 
 /** How long a file may take before another is asked too. The pause doubles, because the answers may only be far away. */
 const HEDGE_MS = 50;
@@ -202,7 +203,8 @@ export class Saving {
     const { attachments, localName, replica } = state;
     const { network } = this.#task;
     const rank = (name: string): number => {
-      if (attachments.peer(name, network)?.file !== 'own') return name === replica.lockHolder ? 2 : 4;
+      if (attachments.peer(name, network)?.file !== 'own')
+        return name === replica.lockHolder ? 2 : 4;
       if (name === this.#favourite.name) return 0;
       return attachments.isReady(network, name) ? 1 : 3;
     };

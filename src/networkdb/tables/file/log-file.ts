@@ -71,7 +71,8 @@ export class LogFile {
   async release(): Promise<void> {
     const lock = this.#lock;
     await this.close();
-    if (lock !== undefined) await this.#call<void>((done) => lock.release(done)).catch(() => null);
+    if (lock !== undefined)
+      await this.#call<null>((done) => lock.release(() => done(null))).catch(() => null);
   }
 
   /** Closes the file, if an append has left it open. Never rejects, because all appends have been synced. */

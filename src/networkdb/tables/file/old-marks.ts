@@ -37,7 +37,8 @@ export class OldMarks {
     const { attachments, replica } = this.#state;
     const isReady = (it: string): boolean => attachments.held(it)?.hasBeenReady === true;
     this.#inFile = new Set(networks);
-    for (const network of replica.oldCopies) if (!isReady(network)) replica.oldCopies.delete(network);
+    for (const network of replica.oldCopies)
+      if (!isReady(network)) replica.oldCopies.delete(network);
     for (const network of networks) if (!isReady(network)) replica.oldCopies.add(network);
   }
 

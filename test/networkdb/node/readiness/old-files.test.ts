@@ -17,8 +17,7 @@ import { slow } from '../../../support/slow.ts';
 const HOSTS = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const SAMPLE = readFileSync('test/golden/tables-file-2-old.txt', 'utf8');
 
-const settingsOf = (network: Network) =>
-  network.table('settings', utf8(), { lifetime: 'network' });
+const settingsOf = (network: Network) => network.table('settings', utf8(), { lifetime: 'network' });
 
 /** Starts the replica of a host with `joinCluster()`. `joined` is set once it is ready. */
 function start(world: World, at: number, files: MemoryFiles | null, service = 'shop') {
@@ -64,27 +63,36 @@ test('old files wait for the host of a newer one, and so does a member without a
     const disks = await stopInTurn(world);
     const pods = [start(world, 0, disks[0]), start(world, 1, null)];
     await world.sleep(20_000);
-    assert.deepEqual(pods.map((it) => it.token()), [null, null]);
+    assert.deepEqual(
+      pods.map((it) => it.token()),
+      [null, null],
+    );
     pods.push(start(world, 2, disks[2]));
     await world.sleep(5_000);
-    assert.deepEqual(pods.map((it) => it.token()), ['revoked', 'revoked', 'revoked']);
+    assert.deepEqual(
+      pods.map((it) => it.token()),
+      ['revoked', 'revoked', 'revoked'],
+    );
     assert.doesNotMatch(pods.flatMap((it) => it.warnings).join(), /is ready on/);
   });
 });
 
-slow('an old file starts alone after two minutes with a warning, and is then no longer old', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const [files] = await stopInTurn(world);
-    const first = start(world, 0, files);
-    await world.sleep(130_000);
-    assert.equal(first.token(), 'valid');
-    assert.match(first.warnings.join(), /is ready on shop .* stopped before others/);
-    first.process.crash();
-    const second = start(world, 0, files);
-    await world.sleep(5_000);
-    assert.deepEqual([second.token(), second.warnings], ['valid', []]);
-  });
-});
+slow(
+  'an old file starts alone after two minutes with a warning, and is then no longer old',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const [files] = await stopInTurn(world);
+      const first = start(world, 0, files);
+      await world.sleep(130_000);
+      assert.equal(first.token(), 'valid');
+      assert.match(first.warnings.join(), /is ready on shop .* stopped before others/);
+      first.process.crash();
+      const second = start(world, 0, files);
+      await world.sleep(5_000);
+      assert.deepEqual([second.token(), second.warnings], ['valid', []]);
+    });
+  },
+);
 
 slow('the file that stopped last starts at once', async () => {
   await simulate({ nodes: 0 }, async (world) => {
@@ -102,7 +110,10 @@ slow('a joiner warns if its copy is from a keeper with an old file', async () =>
     const joiner = start(world, 1, null);
     await world.sleep(130_000);
     assert.equal(joiner.token(), 'valid');
-    assert.match(joiner.warnings.join(), /is ready on shop .* (stopped before others|newer entries)/);
+    assert.match(
+      joiner.warnings.join(),
+      /is ready on shop .* (stopped before others|newer entries)/,
+    );
   });
 });
 
@@ -125,7 +136,9 @@ slow('the last release opens a marked file without a warning', needs(LAST_RELEAS
     files.set(TABLES, SAMPLE);
     world.createDb = create;
     const { db } = await world.spawn({ files, config: { tables: { file: TABLES } } });
-    const settings = (await db.joinNetwork('shop')).table('settings', utf8(), { lifetime: 'network' });
+    const settings = (await db.joinNetwork('shop')).table('settings', utf8(), {
+      lifetime: 'network',
+    });
     await world.sleep(1_000);
     assert.equal(settings.size, 1);
     assert.doesNotMatch(Object.keys(db.stats().membership.counters).join(), /_FILE/);

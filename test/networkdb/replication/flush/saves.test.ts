@@ -146,7 +146,8 @@ test('without a file, a flush resolves unless it is told to be durable', async (
     await assert.rejects(network.flush({ durable: true }), { code: 'ERR_FILE' });
     await assert.rejects(network.flush({ durable: 'yes' as never }), /durable/);
     await startOn(world, disk());
-    for (const _ of [1, 2]) assert.deepEqual((await network.flush({ durable: true })).saved, ['n3']);
+    for (let call = 0; call < 2; call += 1)
+      assert.deepEqual((await network.flush({ durable: true })).saved, ['n3']);
   });
 });
 

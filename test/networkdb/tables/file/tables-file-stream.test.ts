@@ -191,7 +191,12 @@ slow('a store with only read, append and write works, and its limit is a metric'
 // @shows lifetimes-11
 test('a store of whole texts is never given more than it can read back', async () => {
   const refuse = (): never => assert.fail('written');
-  const file = new LogFile({ read: refuse, append: refuse, write: refuse }, PATH, 'a', new Silence(new VirtualClock()));
+  const file = new LogFile(
+    { read: refuse, append: refuse, write: refuse },
+    PATH,
+    'a',
+    new Silence(new VirtualClock()),
+  );
   file.bytes = MAX_WHOLE_BYTES - 1;
   await assert.rejects(file.append('ab'), { code: 'ERR_FILE', message: /would be larger than/ });
 });
