@@ -47,7 +47,7 @@ test('short items, unknown kinds and acknowledgements for too many events are re
     assert.throws(() => decode(Uint8Array.of(1, 0, 0, 0)), { code: 'ERR_CODEC_TRUNCATED' });
   }
   const malformed = { code: 'ERR_CODEC_MALFORMED' };
-  for (const kind of [0, 11]) {
+  for (const kind of [0, 100]) {
     assert.throws(() => decodeWritesItem(Uint8Array.of(kind, 0, 0, 0, 0)), malformed);
   }
   const upTo = (last: number): Uint8Array => {

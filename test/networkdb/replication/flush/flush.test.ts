@@ -78,7 +78,13 @@ test('a flush rejects on abort, on close and on invalid options', async () => {
 test('a flush resolves immediately on a lone node, and rejects after leaving the network', async () => {
   const { cluster, network, table } = await memberlistsOf(1);
   table.set('k', 'x');
-  assert.deepEqual(await network.flush(), { holders: [], missing: [], failed: [], tookMs: 0 });
+  assert.deepEqual(await network.flush(), {
+    holders: [],
+    missing: [],
+    failed: [],
+    saved: [],
+    tookMs: 0,
+  });
   network.leave();
   await assert.rejects(network.flush(), { code: 'ERR_NETWORK_NOT_JOINED' });
   await cluster.close();
