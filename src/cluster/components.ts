@@ -45,6 +45,7 @@ import { AbsentMembers } from './join/absent-members.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { VacatedAddresses } from './join/vacated-addresses.ts';
+import { SeedLoop } from './join/seed-loop.ts';
 import { SeedChecks } from './join/seed-checks.ts';
 import { SeedSurvey } from './join/seed-survey.ts';
 import { KeyManager } from './keys/key-manager.ts';
@@ -88,6 +89,7 @@ export class MemberComponents extends MemberContext {
   readonly pushPull: PushPull = new PushPull(this);
   readonly missedGossip: MissedGossip = new MissedGossip(this);
   readonly rejoin: Rejoin = new Rejoin(this);
+  readonly seedLoop: SeedLoop = new SeedLoop(this);
   readonly vacated: VacatedAddresses = new VacatedAddresses(this);
   readonly absent: AbsentMembers = new AbsentMembers(this);
   readonly inbound: Inbound = new Inbound(this);
@@ -153,7 +155,8 @@ export class MemberComponents extends MemberContext {
     this.ownAddress.choose(bound);
     ports.logger.debug({ bound, advertised: local.address }, 'listening');
     this.claims.announce(this.localMetadata());
-    for (const part of [gossip, prober, pushPull, rejoin, keyManager, this.vacated]) part.start();
+    for (const part of [gossip, prober, pushPull, rejoin, this.seedLoop, keyManager, this.vacated])
+      part.start();
   }
 
   /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
@@ -162,7 +165,8 @@ export class MemberComponents extends MemberContext {
     for (const part of [this.ownAddress, this.rollCall, this.nameConflicts, this.sameHost])
       part.stop();
     const keysSaved = new Promise<void>((resolve) => this.keyManager.stop(resolve));
-    for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
+    for (const part of [inbound, sender, gossip, prober, pushPull, rejoin, this.seedLoop])
+      part.stop();
     for (const part of [this.client, this.queries, this.longLived, this.server]) part.stop();
     for (const part of [this.seedChecks, this.teller, this.newsListener, this.vacated]) part.stop();
     this.claims.close();

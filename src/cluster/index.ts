@@ -23,3 +23,4 @@ export type * from './queries/lines.ts';
 export { SeedFollower } from './seed-follower.ts';
 export type { BlockerOf, BootstrapBlocker } from './join/blockers.ts';
 export type { ReadinessEvidence } from './join/readiness-evidence.ts';
+export type { SeedWait } from './join/seed-pauses.ts';

@@ -68,8 +68,8 @@ export class MemberInternals {
       afterMarkerReads: (done) => parts.networkMarkers.afterReads(done),
       isOnlySeed: () => listsOnlyUs(parts),
       searchedMs: () => parts.seeds.searchedMs,
-      askSeedsAgain: () => parts.rejoin.askAgain(),
-      keepAskingClosedPorts: () => parts.rejoin.joinRetry.doubtClosedPorts(),
+      awaitSeeds: () => parts.seedLoop.reschedule(),
+      keepAskingClosedPorts: () => parts.seedLoop.doubtClosedPorts(),
     };
     this.identity = {
       address: () => parts.local.address,
@@ -154,7 +154,12 @@ export class MemberInternals {
 
   /** Ends the retries of a failed join. */
   endJoinRetry(): void {
-    this.#parts.rejoin.joinRetry.end();
+    this.#parts.seedLoop.settleJoin();
+  }
+
+  /** Says whether the seeds come from a source. While the node then knows no other member, it keeps asking them. */
+  followSeedSource(isFollowed: boolean): void {
+    this.#parts.seedLoop.followSource(isFollowed);
   }
 
   /** If another process holds this node's name, stops waiting for the name to become free. */

@@ -262,7 +262,7 @@ export class Memberlist implements AsyncDisposable {
    */
   setBootstrap(targets: readonly JoinTarget[]): void {
     this.#openState.assertActive();
-    this.#parts.rejoin.setTargets(targets);
+    this.#parts.seedLoop.setTargets(targets);
   }
 
   /**
@@ -529,7 +529,7 @@ export class Memberlist implements AsyncDisposable {
   /** @param begin - runs after all validation and before any target is contacted */
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
     checkWait(wait);
-    const { joinRetry } = this.#parts.rejoin;
+    const { seedLoop } = this.#parts;
     let hasSucceeded = false;
     const joiner = createJoin(this.#parts, targets, (error, contacted) => {
       hasSucceeded = error === null;
@@ -541,11 +541,11 @@ export class Memberlist implements AsyncDisposable {
     const waiter = this.#openState.waiters.create<number>('the join to finish', wait, () => {
       this.#joins -= 1;
       joiner.abandon();
-      joinRetry.joinEnded(joiner, !hasSucceeded && wait.signal?.aborted !== true);
+      seedLoop.joinEnded(joiner, !hasSucceeded && wait.signal?.aborted !== true);
     });
     if (!waiter.isOpen) return waiter.promise;
     begin();
-    joinRetry.joinStarted(joiner);
+    seedLoop.joinStarted(joiner);
     this.#parts.ownAddress.review();
     joiner.run();
     return waiter.promise;
@@ -554,7 +554,7 @@ export class Memberlist implements AsyncDisposable {
   async #leave(wait: WaitOptions): Promise<void> {
     const onEnd = this.#parts.gossip.hurry();
     this.#openState.phase = 'left';
-    this.#parts.rejoin.joinRetry.end();
+    this.#parts.seedLoop.settleJoin();
     const { claims, streamGossip } = this.#parts;
     const enqueue = (done: () => void): void => claims.leave(() => streamGossip.tellLeave(done));
     const what = 'the leave announcement to be gossiped';

@@ -9,6 +9,9 @@ import {
 import type { Clock, Random, Waiter } from '../runtime/index.ts';
 import type { JoinTarget } from './join/join-targets.ts';
 import { parseJoinTarget } from './join/join-targets.ts';
+import { seedsKey } from './join/seed-loop.ts';
+import type { SeedWait } from './join/seed-pauses.ts';
+import { LEAST_PAUSE_MS, seedPauseMs } from './join/seed-pauses.ts';
 import type { Seeds, Seeker } from './join/seed-source.ts';
 import { originOf } from './join/seed-source.ts';
 import { SeedWarnings } from './join/seed-warnings.ts';
@@ -20,16 +23,15 @@ type Join = (targets: readonly JoinTarget[], signal: AbortSignal) => Promise<num
 /** This node's waits to become ready. */
 interface Waits {
   readonly isAnyJoining: boolean;
-  /** The time until the first of them needs a current list, because it is about to end. */
-  readonly untilLastRetriesMs: number;
+  readonly seedWait: SeedWait | null;
 }
 
 /**
  * Follows a seed source for the lifetime of the node.
  *
  * Each list that the source yields replaces the seeds, but never removes a member. The first node of a cluster finds no
- * peers, which is not an error. While the node is alone or joining, it retries after 1 s, 2 s, 4 s and so on. If the source polls,
- * its pause between polls is capped at that delay. If it does not, the node contacts the last list again.
+ * peers, which is not an error. `join/seed-loop.ts` asks those seeds again. While the node is alone or joining, a source
+ * that polls does so as often.
  *
  * A source that fails before its first list is misconfigured, so the join fails. Later failures
  * produce a warning and restart the source.
@@ -46,8 +48,6 @@ export class SeedFollower {
   #ended: Promise<unknown> = Promise.resolve();
   #latest: readonly JoinTarget[] | null = null;
   #failure: unknown = undefined;
-  #isContacting = false;
-  #looksByItself = false;
 
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
@@ -69,6 +69,11 @@ export class SeedFollower {
     return this.#memberlist.memberCount <= 1;
   }
 
+  /** Whether the node lists no other member, not even one that has failed or left. */
+  get #knowsNobody(): boolean {
+    return this.#isAlone && this.#memberlist.nodes().length <= 1;
+  }
+
   /**
    * Starts following. Call once per instance.
    *
@@ -77,14 +82,14 @@ export class SeedFollower {
    */
   start(seeds: Seeds, first: Waiter<number>, former?: Promise<void>): void {
     this.#first = first;
-    this.#memberlist.internals.endJoinRetry();
+    this.#memberlist.internals.followSeedSource(true);
     this.#memberlist.internals.setSeedOrigin({ missing: 'its seed source has not answered' });
     const follow = async (): Promise<void> => {
       await former;
       while (await this.#follow(seeds, first)) await this.#sleep(RESTART_MS);
     };
     // Each of these tasks either finishes or rejects with the abort reason, so their rejections can be ignored.
-    this.#ended = Promise.allSettled([follow(), this.#contactAgain(), this.#keepDeadlines(first)]);
+    this.#ended = Promise.allSettled([follow(), this.#keepDeadlines(first)]);
   }
 
   /**
@@ -96,6 +101,7 @@ export class SeedFollower {
   async end(isNodeStopped = false): Promise<void> {
     const text = isNodeStopped ? 'the node has stopped' : 'this seed source is no longer in use';
     const reason = new StateError('ERR_CLOSED', text, { isNodeStopped });
+    if (!this.#stop.signal.aborted) this.#memberlist.internals.followSeedSource(false);
     this.#stop.abort(reason);
     this.#first?.reject(reason);
     await new Promise<void>((resolve) => {
@@ -114,9 +120,12 @@ export class SeedFollower {
       for await (const list of listsOf(seeds, this.#seeker(), signal)) {
         if (signal.aborted) return false;
         const usable = sample(this.#random, this.#usable(list), Infinity);
+        const former = this.#latest;
         this.#latest = usable.slice(0, MAX_SEEDS);
         const spare = usable.slice(MAX_SEEDS);
         this.#memberlist.internals.setSeedOrigin({ ...originOf(list), spare });
+        // The loop of a node that knows nobody is asking these very seeds.
+        if (this.#knowsNobody && isSameList(former, this.#latest)) continue;
         if (first.isOpen || this.#isAlone) first.resolve(await this.#contact(this.#latest));
         else this.#memberlist.setBootstrap(this.#latest);
       }
@@ -137,7 +146,6 @@ export class SeedFollower {
   }
 
   async #contact(targets: readonly JoinTarget[]): Promise<number> {
-    this.#isContacting = true;
     try {
       return await this.#join(targets, this.#stop.signal);
     } catch (error) {
@@ -146,12 +154,8 @@ export class SeedFollower {
       const isLate = error.code === 'ERR_MEMBER_TOO_OLD' && this.#first?.isOpen !== true;
       if (error.code !== 'ERR_JOIN_FAILED' && !isLate) throw error;
       this.#failure = error;
-      // Cancel the membership layer's retries. This class has its own backoff, which also asks the source for new
-      // seeds.
-      this.#memberlist.internals.endJoinRetry();
       return 0;
     } finally {
-      this.#isContacting = false;
       if (!this.#stop.signal.aborted) this.#reportRejections();
     }
   }
@@ -168,29 +172,16 @@ export class SeedFollower {
     this.#warn.seeds(text, { refusedBy });
   }
 
-  /** Retries the last list of a source that does not poll, since its seeds may be reachable by now. */
-  async #contactAgain(): Promise<void> {
-    for (let tries = 0; ; tries += 1) {
-      await this.#sleep(this.#alonePauseMs(tries));
-      if (this.#looksByItself || !this.#isAlone) return;
-      const targets = this.#latest ?? [];
-      // A node that is joining asks its seeds by itself.
-      if (targets.length > 0 && !this.#isContacting && !this.#waits.isAnyJoining)
-        await this.#contact(targets);
-    }
-  }
-
   async #keepDeadlines(first: Waiter<number>): Promise<void> {
     await this.#sleep(FIRST_LIST_MS);
     if (this.#latest === null) first.resolve(0);
     await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
     // Delay the warning while the node is joining. `WARN_JOINING` and the node's status already say why it waits, and
     // DNS may be about to list it as the only replica.
-    while (this.#waits.isAnyJoining) await this.#sleep(FIRST_PAUSE_MS);
-    // Do not warn if the node knows another member, even one that has since failed or left. Nor if DNS lists only this
-    // node, because a service with one replica is meant to be alone.
+    while (this.#waits.isAnyJoining) await this.#sleep(LEAST_PAUSE_MS);
+    // Do not warn if DNS lists only this node, because a service with one replica is meant to be alone.
     const { readiness } = this.#memberlist.internals;
-    if (this.#memberlist.nodes().length > 1 || readiness.isOnlySeed()) return;
+    if (!this.#knowsNobody || readiness.isOnlySeed()) return;
     const fields = { seeds: this.#latest?.slice(0, MAX_SHOWN) ?? [], error: this.#failure };
     this.#warn.alone(ALONE_WARNING_MS, readiness.bootstrapBlockers()[0]?.text, fields);
   }
@@ -208,11 +199,11 @@ export class SeedFollower {
         return memberlist.localMember.port;
       },
       pause: async (ms: number) => {
-        this.#looksByItself = true;
         if (!this.#isAlone && !this.#waits.isAnyJoining) return this.#sleep(ms);
+        const pauseMs = seedPauseMs({ reason: 'alone', tries }, randomFraction(this.#random));
         tries += 1;
-        const dueMs = Math.max(FIRST_PAUSE_MS, this.#waits.untilLastRetriesMs);
-        return this.#sleep(Math.min(ms, this.#alonePauseMs(tries - 1), dueMs));
+        const dueMs = Math.max(LEAST_PAUSE_MS, this.#waits.seedWait?.leftMs ?? Infinity);
+        return this.#sleep(Math.min(ms, pauseMs, dueMs));
       },
       warn: (message: string, fields: Readonly<Record<string, unknown>> = {}) => {
         this.#warn.seeds(message, fields);
@@ -228,12 +219,6 @@ export class SeedFollower {
 
   #sleep(ms: number): Promise<void> {
     return sleep(this.#clock, ms, this.#stop.signal);
-  }
-
-  /** Backoff with 25% jitter, so that nodes started together do not retry together. */
-  #alonePauseMs(tries: number): number {
-    const meanMs = Math.min(FIRST_PAUSE_MS * 2 ** tries, MAX_PAUSE_MS);
-    return meanMs * (0.75 + randomFraction(this.#random) / 2);
   }
 
   /** Warns about invalid targets and skips them, so that the valid ones are still used. */
@@ -252,6 +237,10 @@ export class SeedFollower {
       }
     });
   }
+}
+
+function isSameList(former: readonly JoinTarget[] | null, list: readonly JoinTarget[]): boolean {
+  return former !== null && seedsKey(former, 1) === seedsKey(list, 1);
 }
 
 function listsOf(seeds: Seeds, ...args: Parameters<Seeds>): AsyncIterable<readonly JoinTarget[]> {
@@ -273,8 +262,6 @@ const MAX_SHOWN = 8;
 /** How long a join waits for the first list. The source keeps running afterwards. */
 const FIRST_LIST_MS = 5_000;
 const ALONE_WARNING_MS = 30_000;
-const FIRST_PAUSE_MS = 1_000;
-const MAX_PAUSE_MS = 30_000;
 const RESTART_MS = 10_000;
 const MAX_CLEANUP_MS = 1_000;
 const ANY_PORT = 7946;

@@ -1,9 +1,10 @@
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { formatAddress, randomFraction, TimeoutError } from '../../runtime/index.ts';
 import type { PushPullCallback, Uses } from '../../memberlist/index.ts';
+import { seedPauseMs } from './seed-pauses.ts';
 
 /*
- * Repeats a join's contact with one address, with jittered backoff, if its failure says nothing against the seed:
+ * Repeats the contact with one address if its failure says nothing against the seed, so that a `join` does not reject for it:
  *
  * - The seed is busy. When a whole cluster starts at once, its seeds reject all but the first hundred or so nodes.
  * - This process has stalled, so either end may have dropped the stream as too slow, however healthy the seed is. A
@@ -46,7 +47,7 @@ export function contactWithRetries(
   const failed = (error: GossipError): void => {
     if (retries >= retriesAfter(error)) return done(error);
     counters.add('joins.retried');
-    const pauseMs = (PAUSES_MS[retries] as number) * (0.5 + randomFraction(random));
+    const pauseMs = seedPauseMs({ reason: 'busy', tries: retries }, randomFraction(random));
     retries += 1;
     const timer = clock.schedule(pauseMs, start);
     cancel = () => timer.cancel();
@@ -73,11 +74,10 @@ function stalled(to: Address, stalledMs: number, cause: GossipError): GossipErro
  * node with a different label. A reset therefore gets fewer retries than an explicit "busy".
  */
 function retriesAfter({ fields }: GossipError): number {
-  if (fields['reason'] === 'busy') return PAUSES_MS.length;
+  if (fields['reason'] === 'busy') return MANY_RETRIES;
   return fields['reason'] === 'reset' || 'stalledMs' in fields ? FEW_RETRIES : 0;
 }
 
 const ENOUGH_SILENCE_MS = 5_000;
 const FEW_RETRIES = 4;
-/** Mean delays between retries. Each is jittered by up to 50% either way. */
-const PAUSES_MS = [200, 400, 800, 1_600, 3_200, 3_200, 3_200];
+const MANY_RETRIES = 7;

@@ -41,7 +41,7 @@ export interface JoinAttempt {
   readonly message: string;
 }
 
-interface JoinerHooks {
+export interface JoinerHooks {
   /** Runs a full push/pull with an address. @returns a function that cancels it without calling `done` */
   readonly exchange: (to: Address, done: PushPullCallback) => () => void;
   /** Selects which of a target's addresses to contact. The default is all of them. */
@@ -343,7 +343,7 @@ export function createJoin(
   context: JoinContext &
     Uses<'warn'> & {
       readonly pushPull: PushPull;
-      readonly rejoin: { readonly unlisted: UnlistedSeeds };
+      readonly seedLoop: { readonly unlisted: UnlistedSeeds };
     },
   targets: readonly JoinTarget[],
   done: (error: GossipError | null, contacted: number) => void,
@@ -355,7 +355,7 @@ export function createJoin(
     throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: unnamed });
   }
   const joiner: Joiner = new Joiner(context, targets.map(copyOfTarget), {
-    ...context.rejoin.unlisted.forJoin(),
+    ...context.seedLoop.unlisted.forJoin(),
     beginsNarrow: context.delegates.readiness !== undefined,
     exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
     done: (contacted, failures, reached) => {

@@ -56,8 +56,8 @@ export interface ReadinessEvidence {
   isOnlySeed(): boolean;
   /** Milliseconds since the node was first given seeds, or they last changed so that a wait begins anew. Null without seeds. */
   searchedMs(): number | null;
-  /** Looks the seeds up again, and contacts those that have not answered. */
-  askSeedsAgain(): void;
+  /** Call this when `ReadinessDelegate.seedWait()` has a new wait. The seeds are then asked until it is over. */
+  awaitSeeds(): void;
   /** Call this when the node has started its first network. It goes on asking the seeds with closed ports for a while. */
   keepAskingClosedPorts(): void;
 }

@@ -1,4 +1,4 @@
-import type { Address, TickerOptions, Timer } from '../../runtime/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
 import { sample, Ticker } from '../../runtime/index.ts';
 import type {
   MemberRecord,
@@ -9,38 +9,36 @@ import type {
   Uses,
 } from '../../memberlist/index.ts';
 import { isMember, withoutMembers } from '../../memberlist/index.ts';
-import type { AbsentMembers } from './absent-members.ts';
-import { JoinRetry } from './join-retry.ts';
 import type { JoinTarget } from './join-targets.ts';
-import { checkJoinTargets } from './join-targets.ts';
-import type { JoinContext } from './join.ts';
-import { Joiner } from './join.ts';
 import { LostMembers } from './lost-members.ts';
-import type { LocalProcesses } from './local-processes.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
-import { emptyLocalPorts, localPortsToDial } from './same-host.ts';
-import { UnlistedSeeds } from './unlisted-seeds.ts';
+import type { SeedSurvey } from './seed-survey.ts';
 
-type Context = Uses<'delegates' | 'events' | 'warn'> &
-  JoinContext &
+type Context = Uses<
+  | 'config'
+  | 'counters'
+  | 'delegates'
+  | 'events'
+  | 'local'
+  | 'ports'
+  | 'rejections'
+  | 'table'
+  | 'warn'
+> &
   PingContext & {
-    readonly absent: AbsentMembers;
-    readonly localProcesses: LocalProcesses;
     readonly ownAddress: OwnAddress;
     readonly pushPull: PushPull;
+    readonly seedLoop: { searchSoon(): void };
+    readonly seeds: SeedSurvey;
   };
 
 /**
  * Reconnects to lost members. It needs no configuration.
  *
- * There are three sources of targets, each with its own schedule:
- * - Failed members (`lost-members.ts`). Their addresses may have been reused, even by another cluster
- *   with the same key, so the name is verified before the exchange.
- * - The last `join`'s targets that are not members, so that partitions that each contain a seed merge
- *   (`unlisted-seeds.ts`).
- *   They are contacted more often at first if they may only have been late (`join-retry.ts`).
- * - The peers file from the previous run, while the node is alone.
+ * It pings failed members (`lost-members.ts`). Their addresses may have been reused, even by another cluster with the
+ * same key, so the name is verified before the exchange. It also keeps the peers file. While the node is alone,
+ * `seed-loop.ts` asks the peers of the previous run along with the seeds.
  *
  * One exchange heals a partition. Each side learns the other's live members and their incarnations,
  * and suspects the members that the other side considers dead. Those members then refute.
@@ -50,30 +48,19 @@ type Context = Uses<'delegates' | 'events' | 'warn'> &
  */
 export class Rejoin {
   readonly lost: LostMembers;
-  readonly unlisted: UnlistedSeeds;
-  readonly joinRetry: JoinRetry;
   readonly #context: Context;
-  readonly #tickers: Ticker[] = [];
+  #ticker: Ticker | null = null;
   #file: PeersFile | null = null;
   /** The timeout and the waiting callbacks of the first attempt to reach the saved peers. Null afterwards. */
   #firstSearch: { readonly timer: Timer; readonly waiting: (() => void)[] } | null = null;
   #saved: readonly Address[] = [];
-  #search: Joiner | null = null;
-  /**
-   * The running rounds of `askAgain()`. They overlap, because the contact with a silent address takes longer than the
-   * pause between two rounds.
-   */
-  readonly #retries = new Set<Joiner>();
   /** The pending ping to a lost member. */
   #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
-  #first: Timer | null = null;
 
   constructor(context: Context) {
     this.#context = context;
     const { reconnectIntervalMs } = context.config.rejoin;
     this.lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
-    this.unlisted = new UnlistedSeeds(context, (to) => this.#exchange(to));
-    this.joinRetry = new JoinRetry(context, (to, done) => this.#attempt(to, done));
   }
 
   /**
@@ -94,18 +81,20 @@ export class Rejoin {
 
   start(): void {
     const { listeners } = this.#context.events;
-    const { reconnectIntervalMs, bootstrapIntervalMs, peersFile } = this.#context.config.rejoin;
-    const reconnect = this.#startTicker(reconnectIntervalMs, {
-      onTick: () => this.#pingLost(),
-      isIdle: () => this.lost.size === 0,
-    });
-    this.#startTicker(bootstrapIntervalMs, { onTick: () => this.#findMissing() });
+    const { reconnectIntervalMs, peersFile } = this.#context.config.rejoin;
+    if (reconnectIntervalMs !== false)
+      this.#ticker = new Ticker(this.#context.ports, {
+        intervalMs: () => reconnectIntervalMs,
+        onTick: () => this.#pingLost(),
+        isIdle: () => this.lost.size === 0,
+      });
+    this.#ticker?.start();
     // When a member fails, the layer above may decide at once whether it is ready. So the seeds' earlier answers are
     // marked as outdated before it hears of the failure.
     this.#context.events.beforeFail = () => this.#context.seeds.memberFailed();
     listeners.on('fail', ({ name, host, port }) => {
       this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
-      reconnect?.wake();
+      this.#ticker?.wake();
     });
     listeners.on('join', ({ name, isLocal }) => {
       this.lost.delete(name);
@@ -118,15 +107,12 @@ export class Rejoin {
     this.#file = keepPeersFile(this.#context, peersFile, (peers) => {
       this.#saved = peers;
       if (peers.length === 0) this.endFirstSearch();
-      this.#findMissingSoon();
+      this.#context.seedLoop.searchSoon();
     });
   }
 
   stop(): void {
-    for (const ticker of this.#tickers) ticker.stop();
-    this.joinRetry.end();
-    this.#first?.cancel();
-    for (const search of [this.#search, ...this.#retries]) search?.abandon();
+    this.#ticker?.stop();
     this.#firstSearch?.timer.cancel();
     void this.#file?.close();
   }
@@ -153,47 +139,6 @@ export class Rejoin {
     for (const done of search?.waiting ?? []) done();
   }
 
-  /** See `ReadinessEvidence.askSeedsAgain`. */
-  askAgain(): void {
-    const { localProcesses, seeds } = this.#context;
-    seeds.useSpareTargets();
-    seeds.pingClosedPorts();
-    if (this.#retries.size >= MAX_RETRIES_AT_ONCE) return;
-    const searched = this.#searchTargets(emptyLocalPorts(this.#context));
-    const retry: Joiner = new Joiner(this.#context, [...searched, ...localProcesses.awaited], {
-      isWanted: (to) => seeds.isWorthAsking(to),
-      exchange: (to, done) => this.#attempt(to, done),
-      done: () => this.#retries.delete(retry),
-    });
-    this.#retries.add(retry);
-    retry.run();
-  }
-
-  /**
-   * Replaces the seeds and immediately contacts those that are not members.
-   *
-   * @throws StateError with `ERR_ARGUMENT_INVALID`
-   */
-  setTargets(targets: readonly JoinTarget[]): void {
-    checkJoinTargets(targets, 'seeds must be an array');
-    this.joinRetry.end();
-    this.#context.seeds.setTargets(targets);
-    if (this.#context.config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
-  }
-
-  #findMissingSoon(): void {
-    this.#first?.cancel();
-    this.#first = this.#context.ports.clock.schedule(0, () => this.#findMissing());
-  }
-
-  #startTicker(intervalMs: number | false, o: Omit<TickerOptions, 'intervalMs'>): Ticker | null {
-    if (intervalMs === false) return null;
-    const ticker = new Ticker(this.#context.ports, { intervalMs: () => intervalMs, ...o });
-    this.#tickers.push(ticker);
-    ticker.start();
-    return ticker;
-  }
-
   /**
    * Pings the failed member that is due, and exchanges member lists if it answers. An unanswered dial stays open until
    * the next attempt, so TCP's own retransmissions keep trying during the pause between attempts.
@@ -218,14 +163,9 @@ export class Rejoin {
       const isNewSeed =
         error?.fields['isEmpty'] === true &&
         this.#context.seeds.hosts().some(({ host }) => host === address.host);
-      if (outcome === 'answered' || isNewSeed) this.#exchange(address);
+      if (outcome === 'answered' || isNewSeed) this.exchange(address);
     });
     this.#ping = { startedAt: now, cancel };
-  }
-
-  /** Returns the seeds and some ports of this host. While this node is alone, it adds the saved peers. */
-  #searchTargets(localPorts: readonly Address[]): JoinTarget[] {
-    return [...this.savedPeers(), ...this.#context.seeds.targets, ...localPorts];
   }
 
   /** The addresses from the peers file, while this node is alone. */
@@ -233,27 +173,14 @@ export class Rejoin {
     return this.#context.table.memberCount() <= 1 ? this.#saved : [];
   }
 
-  /** Contacts the targets of the search that are not members. */
-  #findMissing(): void {
-    const { table } = this.#context;
-    const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;
-    this.#search?.abandon();
-    this.#search = new Joiner(this.#context, this.#searchTargets(localPortsToDial(this.#context)), {
-      ...this.unlisted.forSearch(),
-      exchange: (to, done) => this.#attempt(to, done),
-      done: () => {
-        if (isAlone) this.endFirstSearch();
-      },
-    });
-    this.#search.run();
-  }
-
-  #attempt(to: Address, done: PushPullCallback): () => void {
+  /** Like `exchange`, and counts the attempt. */
+  attempt(to: Address, done: PushPullCallback): () => void {
     this.#context.counters.add('rejoin.attempts');
-    return this.#exchange(to, done);
+    return this.exchange(to, done);
   }
 
-  #exchange(to: Address, done?: PushPullCallback): () => void {
+  /** Exchanges member lists with an address. @returns a function that cancels that */
+  exchange(to: Address, done?: PushPullCallback): () => void {
     return this.#context.pushPull.exchange(to, true, (error) => {
       if (error === null) this.#context.counters.add('rejoin.contacts');
       if (error === null && this.#context.table.memberCount() > 1) this.endFirstSearch();
@@ -264,12 +191,6 @@ export class Rejoin {
 
 /** Saved peers that are silent hold up the first sync of a network for this long. */
 const FIRST_SEARCH_MS = 3_000;
-
-/**
- * The most rounds of `askAgain()` that run at once. At one round a second, the dials of the oldest round time out
- * before this limit is reached.
- */
-const MAX_RETRIES_AT_ONCE = 32;
 
 /** Maximum members to contact when rejoining. One answer is enough. */
 const MAX_LAST_KNOWN = 8;

@@ -2,6 +2,8 @@
 export interface ReadinessDelegate {
   /** What is known of the seeds may have changed. */
   onSeeds(): void;
+  /** The most urgent wait that an answer of the seeds could end (`cluster/join/seed-pauses.ts`), or null. */
+  seedWait(): { readonly waitedMs: number; readonly leftMs: number } | null;
   /** Whether another member is ready on some network. `unread` if a state that may say so has yet to be merged. */
   readyMember(): 'known' | 'unread' | 'none';
   /** `Identity.nameHolder()` has changed. */

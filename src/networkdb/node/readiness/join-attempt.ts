@@ -1,4 +1,4 @@
-import type { BootstrapBlocker } from '../../../cluster/index.ts';
+import type { BootstrapBlocker, SeedWait } from '../../../cluster/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { isExisting } from '../../config.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
@@ -51,6 +51,8 @@ export class JoinAttempt {
   readonly #own: OwnAttachment;
   readonly #smallerSide: SmallerSide;
   readonly #oldFiles: OldFiles;
+  /** Whether an answer of the seeds could have ended the wait at the latest retry. */
+  #awaitsSeeds = false;
 
   constructor(parts: StandingParts, join: Join, need: Need) {
     const { clock, membership } = parts.state;
@@ -67,6 +69,10 @@ export class JoinAttempt {
   /** The first reason why this node cannot be ready yet, or null. */
   get obstacle(): Obstacle | null {
     return this.#obstacleOfTables() ?? this.#obstacleOfSeeds();
+  }
+
+  get seedWait(): SeedWait | null {
+    return this.#awaitsSeeds ? this.waited.progress : null;
   }
 
   /** The answers that this node lacks for a start of the network. */
@@ -98,8 +104,8 @@ export class JoinAttempt {
     return { isReady: true, doubt: this.#hasOnlyOldFiles ? OLD_FILE : doubt };
   }
 
-  /** Counts a second of waiting. @returns whether an answer of the seeds could end the wait */
-  retry(): boolean {
+  /** Counts a second of waiting. */
+  retry(): void {
     this.tables.retry();
     if (this.#mayHaveOldCopy) this.#smallerSide.noteSilentHosts(this.#company());
     const obstacle = this.#probe();
@@ -108,7 +114,9 @@ export class JoinAttempt {
     // Both show that a cluster exists.
     if (cause === 'refused' || (cause !== 'seeds' && this.tables.readyMembers().length > 0))
       this.waited.restart();
-    return cause === 'seeds' || cause === 'refused';
+    const awaitedSeeds = this.#awaitsSeeds;
+    this.#awaitsSeeds = cause === 'seeds' || cause === 'refused';
+    if (this.#awaitsSeeds && !awaitedSeeds) this.#parts.state.membership.readiness.awaitSeeds();
   }
 
   #fetch(sources: readonly string[]): void {

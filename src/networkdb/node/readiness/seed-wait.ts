@@ -1,4 +1,4 @@
-import type { BootstrapBlocker, ReadinessEvidence } from '../../../cluster/index.ts';
+import type { BootstrapBlocker, ReadinessEvidence, SeedWait } from '../../../cluster/index.ts';
 import type { SilentSeeds } from '../../config.ts';
 
 /*
@@ -16,7 +16,7 @@ export interface Patience {
 }
 
 /** A wait for an answer that is missing. `Obstacle` explains the fields. */
-export interface SeedWait extends Readonly<Record<'text' | 'wayOut', string>> {
+export interface SeedObstacle extends Readonly<Record<'text' | 'wayOut', string>> {
   readonly cause: 'seeds';
   readonly limitMs: number;
   readonly doubt: string | undefined;
@@ -25,7 +25,6 @@ export interface SeedWait extends Readonly<Record<'text' | 'wayOut', string>> {
 export const RETRY_MS = 1_000;
 /** A wait ends only after this many retries, at each of which the seeds are asked, however long the search has been. */
 const LAST_RETRIES = 3;
-const MAX_PAUSE_MS = 10_000;
 
 /** Long enough for a network policy to learn of a new pod, or for a machine to reboot. */
 const LONG_WAIT_MS = 120_000;
@@ -93,7 +92,7 @@ function mayStemFromDnsCache(blocker: BootstrapBlocker): boolean {
 export function longestSeedWait(
   blockers: readonly BootstrapBlocker[],
   patience: Patience,
-): SeedWait | null {
+): SeedObstacle | null {
   const limitMs = blockers.reduce((most, it) => Math.max(most, limitOf(it, patience)), 0);
   const longest = blockers.filter((it) => limitOf(it, patience) === limitMs);
   const isUsual = ({ kind }: BootstrapBlocker): boolean =>
@@ -104,15 +103,15 @@ export function longestSeedWait(
   if (blocker === undefined) return null;
   const isShortened = limitOf(blocker, { ...patience, silentSeeds: 'ignore' }) < limitMs;
   const doubt = [blocker, ...blockers].find((it) => !isUsual(it))?.text;
-  return { ...seedWait(blocker, limitMs, isShortened), doubt };
+  return { ...seedObstacle(blocker, limitMs, isShortened), doubt };
 }
 
 /** @param isShortened - whether `silentSeeds: 'ignore'` would shorten the wait */
-export function seedWait(
+export function seedObstacle(
   { cure, text }: Pick<BootstrapBlocker, 'cure' | 'text'>,
   limitMs: number,
   isShortened = true,
-): SeedWait {
+): SeedObstacle {
   const length = limitMs === Infinity ? 'without a limit' : `up to ${limitMs / 1_000} s`;
   const wayOut = isShortened ? `${cure}; ${IGNORE}` : cure;
   return { cause: 'seeds', text: `${text}; it waits ${length}`, limitMs, wayOut, doubt: text };
@@ -141,14 +140,10 @@ export class WaitedTime {
     this.#waitedMs = seeds.searchedMs() ?? 0;
   }
 
-  /** The time until the seeds are asked for the last few times. */
-  get untilLastRetriesMs(): number {
-    return Math.max(0, this.#limitMs - this.#waitedMs - LAST_RETRIES * RETRY_MS);
-  }
-
-  /** How long the seeds are left alone between two searches. */
-  get pauseMs(): number {
-    return Math.min(this.#allMs / 8, MAX_PAUSE_MS, this.untilLastRetriesMs);
+  /** How long the wait has lasted, and the time until the seeds are asked for the last few times. */
+  get progress(): SeedWait {
+    const leftMs = Math.max(0, this.#limitMs - this.#waitedMs - LAST_RETRIES * RETRY_MS);
+    return { waitedMs: this.#allMs, leftMs };
   }
 
   /** Counts a retry. The time of a wait without a limit, such as an outage of DNS, does not shorten a later one. */

@@ -31,8 +31,6 @@ export interface StandingParts {
   mayBeOn(network: string): readonly string[];
   /** Tells the cluster of a changed attachment. */
   announce(own: OwnAttachment): void;
-  /** Asks the seeds again, unless that was done within the last `pauseMs`. */
-  askSeedsAgain(pauseMs: number): void;
   /** Whether this node is ready on some network. */
   isAnyReady(): boolean;
   /** Repeats the first sync, which also asks the nodes that are not known to be members. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { closedPorts, rejectingSeed, silentHost } from '../../../../src/cluster/join/blockers.ts';
+import { rejectingSeed, silentHost } from '../../../../src/cluster/join/blockers.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import { TransportError } from '../../../../src/runtime/index.ts';
@@ -78,17 +78,17 @@ test('after an outage of DNS the seeds are asked a few more times, however long 
   assert.equal(standing.cause, 'seeds');
 });
 
-test('waiting networks share one search of the seeds a second, and are ready as soon as the seeds answer', () => {
-  const { clock, cluster, did, joinAnother, standings, sync } = scene();
+test('waiting networks ask for answers of the seeds, and are ready as soon as the seeds answer', () => {
+  const { clock, cluster, joinAnother, standings, sync } = scene();
   cluster.blockers = [STALE];
   sync();
   joinAnother();
   clock.runFor(3_000);
-  assert.equal(did.searches, 3);
+  assert.equal(standings.seedWait?.waitedMs, 3_000);
   cluster.blockers = [];
   standings.reviewSoon();
   clock.runFor(1);
-  assert.equal(standings.isAnyJoining, false);
+  assert.deepEqual([standings.isAnyJoining, standings.seedWait], [false, null]);
 });
 
 /** A node that has the tables of `near`, and has waited a while for three silent hosts. */
@@ -126,17 +126,6 @@ test('if the other side of a partition shows no member, a node gives it a few se
   assert.equal(standing.value, 'joining');
   clock.runFor(1_000);
   assert.equal(standing.value, 'ready');
-});
-
-test('a node that waits for long asks its seeds less often, but every second before it gives up', () => {
-  const { clock, cluster, did, standing, sync } = scene();
-  cluster.blockers = [closedPorts('x')];
-  sync();
-  clock.runFor(116_500);
-  const { searches } = did;
-  assert.ok(searches < 30, `${searches} searches`);
-  clock.runFor(4_000);
-  assert.deepEqual([did.searches - searches, standing.value], [3, 'ready']);
 });
 
 test('a node that bootstrapped that meets an older cluster joins again, and needs the tables of the member that showed it', () => {

@@ -107,8 +107,6 @@ const ENDS: Record<string, Scene> = {
   'a leave': (db) => fail(db).then(() => db.leave()),
   'a leave during the join': (db) => Promise.all([fail(db), db.leave()]),
   'setBootstrap()': (db) => fail(db).then(() => db.setBootstrap([OTHER])),
-  'a change to a source of seeds, which has its own backoff': (db) =>
-    fail(db).then(() => db.join(every(30_000, () => Promise.resolve([SEED])))),
 };
 for (const [end, scene] of Object.entries(ENDS)) {
   test(`there are no retries after ${end}`, () =>
@@ -123,4 +121,27 @@ test('there are no retries with bootstrapIntervalMs: false', () =>
   play(async (db, world) => {
     await fail(db);
     assert.equal(await retriesWithin(30_000, db, world), 0);
+  }, false));
+
+test('a node that waits for long asks its seeds less often, but every second before it gives up', () =>
+  play(async (db, world) => {
+    world.names.set('members', [OWN, SEED]);
+    await db.join(['members']);
+    const network = await db.joinNetwork('shop', { waitForSync: false });
+    const retries = await retriesWithin(116_500, db, world);
+    assert.ok(retries > 10 && retries < 30, `${retries} retries`);
+    await world.spawn({ join: false, host: SEED });
+    await db.waitForMembers(2, { timeoutMs: 1_500 });
+    await network.ready({ timeoutMs: 1_000 });
+  }));
+
+test('a node that follows a source and knows nobody keeps asking, also without the periodic check', () =>
+  play(async (db, world) => {
+    await db.join(every(3_600_000, () => Promise.resolve([SEED])));
+    await world.sleep(600_000);
+    const retries = await retriesWithin(600_000, db, world);
+    assert.ok(retries >= 20 && retries <= 27, `${retries} retries`);
+    await world.spawn({ join: false, host: SEED });
+    await db.waitForMembers(2, { timeoutMs: 31_000 });
+    assert.equal(await retriesWithin(600_000, db, world), 0);
   }, false));
