@@ -1,4 +1,4 @@
-import type { StreamMessage } from '../codec/index.ts';
+import type { AckMessage, PingMessage, StreamMessage } from '../codec/index.ts';
 import { NO_BYTES } from '../codec/index.ts';
 import type { Address, GossipError } from '../runtime/index.ts';
 import { StateError, isPortTaken, TransportError } from '../runtime/index.ts';
@@ -45,6 +45,7 @@ import { AbsentMembers } from './join/absent-members.ts';
 import { Rejoin } from './join/rejoin.ts';
 import { SameHost } from './join/same-host.ts';
 import { VacatedAddresses } from './join/vacated-addresses.ts';
+import { MovedSeeds } from './join/moved-seeds.ts';
 import { SeedLoop } from './join/seed-loop.ts';
 import { SeedChecks } from './join/seed-checks.ts';
 import { SeedSurvey } from './join/seed-survey.ts';
@@ -83,6 +84,7 @@ export class MemberComponents extends MemberContext {
   readonly localProcesses: LocalProcesses = new LocalProcesses(this);
   readonly networkMarkers: NetworkMarkerSockets = new NetworkMarkerSockets(this);
   readonly sameHost: SameHost = new SameHost(this);
+  readonly movedSeeds: MovedSeeds = new MovedSeeds(this);
   readonly seedChecks: SeedChecks = new SeedChecks(this);
   readonly answers: ProbeAnswers = new ProbeAnswers(this);
   readonly pathSize: PathSize = new PathSize(this);
@@ -197,6 +199,18 @@ export class MemberComponents extends MemberContext {
     throw new StateError('ERR_VALUE_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
 
+  /** A ping without a name asks who listens here. The range of ports is for `join/moved-seeds.ts`. */
+  #ackOf(ping: PingMessage): AckMessage {
+    const { bindPorts } = this.config;
+    const ack = {
+      type: 'ack',
+      seq: ping.seq,
+      payload: this.addressReuse.ackPayload(ping),
+    } as const;
+    if (ping.node !== '' || bindPorts === null) return ack;
+    return { ...ack, firstPort: bindPorts.from, lastPort: bindPorts.to };
+  }
+
   /** Routes a stream's request. @returns the reply, or null for none */
   #serve(request: StreamMessage, stream: ServedStream): StreamMessage | null {
     switch (request.type) {
@@ -206,7 +220,7 @@ export class MemberComponents extends MemberContext {
         this.seeds.probedBy(request, stream.connection.remote.host);
         if (request.node !== '' && request.node !== this.local.name) return null;
         if (!this.nameConflicts.answers(request, 'streams')) return null;
-        return { type: 'ack', seq: request.seq, payload: this.addressReuse.ackPayload(request) };
+        return this.#ackOf(request);
       case 'user': {
         const deliver = (): void => this.delegates.user?.onUserMessage?.(request.payload);
         callHook(this, 'onUserMessage', deliver, undefined);

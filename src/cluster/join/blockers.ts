@@ -29,8 +29,8 @@ type Finding =
   | { readonly kind: 'closedPorts'; readonly host: string }
   /** Nothing comes from a host, as from one behind a partition. */
   | SilentHost
-  /** A name or the seed source has given no answer, so the hosts are not all known. */
-  | { readonly kind: 'failedLookup' }
+  /** A name or the seed source has given no answer, so the hosts are not all known. `isMinority` is as for a host. */
+  | { readonly kind: 'failedLookup'; readonly isMinority: boolean }
   /** A member may run that this node cannot meet as things are set up. */
   | { readonly kind: 'outOfReach'; readonly host: string | null }
   /** A lookup no longer lists a host that had not answered. It has `waitMs` to be listed again, or 0 once that is over. */
@@ -38,7 +38,9 @@ type Finding =
   /** One of the processes that share a host's ports has not answered. */
   | SilentProcess
   /** A process has rejected this node's key or label, so there is a cluster. */
-  | Rejection;
+  | Rejection
+  /** A process on this host has rejected this node, and is on its network. It may belong to another project. */
+  | { readonly kind: 'rejectingNeighbour' };
 
 interface SilentHost {
   readonly kind: 'silentHost';
@@ -68,6 +70,8 @@ interface Rejection {
   readonly host: string;
   /** Whether another process beside it accepts this node, so that the rejecter may belong to another cluster. */
   readonly isDisputed: boolean;
+  /** Set if most hosts of the seeds accept this node: whether those are a fixed list. */
+  readonly outvotedIn: 'fixedList' | 'lookup' | null;
 }
 
 const NO_STEP = 'no step is needed';
@@ -129,8 +133,8 @@ export function silentTwin(host: string): BootstrapBlocker {
   return { ...silentHost(host, 'unanswered'), mayBeTwin: true, text, cure };
 }
 
-export function failedLookup(text: string): BlockerOf<'failedLookup'> {
-  return { kind: 'failedLookup', text, cure: 'repair the lookup of the seeds' };
+export function failedLookup(text: string, isMinority = false): BootstrapBlocker {
+  return { kind: 'failedLookup', isMinority, text, cure: 'repair the lookup of the seeds' };
 }
 
 /** @param text - why running members may be missing from the registry */
@@ -191,30 +195,56 @@ function localWords({ address, role }: LocalSuspect, what: string, step: string)
 }
 
 export function silentLocalProcess(
-  process: LocalSuspect,
+  suspect: LocalSuspect,
   facts: Omit<SilentProcess, 'kind'>,
 ): BootstrapBlocker {
-  const words = localWords(process, 'has not answered', 'let it run or end it');
+  const words = localWords(suspect, 'has not answered', 'let it run or end it');
   return { kind: 'silentProcess', ...facts, ...words };
 }
 
 export function rejectingLocalProcess(
-  process: LocalSuspect,
+  suspect: LocalSuspect,
   message: string,
   isDisputed: boolean,
 ): BootstrapBlocker {
-  const words = localWords(process, `refuses this member: ${message}`, `give both ${SAME_KEY}`);
-  return { kind: 'rejected', by: 'localProcess', host: process.address.host, isDisputed, ...words };
+  const words = localWords(suspect, `refuses this member: ${message}`, `give both ${SAME_KEY}`);
+  return {
+    kind: 'rejected',
+    by: 'localProcess',
+    host: suspect.address.host,
+    isDisputed,
+    outvotedIn: null,
+    ...words,
+  };
+}
+
+export function rejectingNeighbour(address: Address, message: string): BootstrapBlocker {
+  const what = `refuses this member: ${message}`;
+  const words = localWords({ address, role: 'onNetwork' }, what, `give both ${SAME_KEY}`);
+  return { kind: 'rejectingNeighbour', ...words, text: `${words.text} (${words.cure})` };
 }
 
 export function rejectingSeed(
-  seed: { readonly host: string } | Address,
+  host: string,
   message: string,
   isDisputed: boolean,
-): BootstrapBlocker {
-  const isSaved = 'port' in seed;
-  const text = `the seed ${isSaved ? formatAddress(seed) : seed.host} refuses this member: ${message}`;
+): BlockerOf<'rejected'> {
+  const text = `the seed ${host} refuses this member: ${message}`;
   const cure = `if that is your cluster, give this member ${SAME_KEY}; if it belongs to another service, give yours ${OWN_PORTS}`;
-  const by = isSaved ? 'savedPeer' : 'seed';
-  return { kind: 'rejected', by, host: seed.host, isDisputed, text, cure };
+  return { kind: 'rejected', by: 'seed', host, isDisputed, outvotedIn: null, text, cure };
+}
+
+export function rejectingSavedPeer(address: Address, message: string): BootstrapBlocker {
+  const text = `the saved peer ${formatAddress(address)} refuses this member: ${message}`;
+  const cure = `if that is your cluster, give this member ${SAME_KEY}; if it belongs to another service, delete the file of rejoin.peersFile, and start this member again`;
+  return { ...rejectingSeed(address.host, message, false), by: 'savedPeer', text, cure };
+}
+
+/** A rejection after most hosts of the seeds have accepted this node. Then it may well be the rejecter whose key is old. */
+export function outvoted(
+  rejection: BlockerOf<'rejected'>,
+  outvotedIn: 'fixedList' | 'lookup',
+): BootstrapBlocker {
+  const cure = `if that member has an old key, give it the current one; otherwise, ${rejection.cure}`;
+  return { ...rejection, outvotedIn, cure };
 }

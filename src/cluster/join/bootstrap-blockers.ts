@@ -1,7 +1,13 @@
 import type { Address } from '../../runtime/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
+import { portsOf, workersHost } from '../../memberlist/index.ts';
 import type { BootstrapBlocker, LocalSuspect } from './blockers.ts';
-import { closedBesideOldCopy, rejectingLocalProcess, silentLocalProcess } from './blockers.ts';
+import {
+  closedBesideOldCopy,
+  rejectingLocalProcess,
+  rejectingNeighbour,
+  silentLocalProcess,
+} from './blockers.ts';
 import type { LocalProcesses } from './local-processes.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import type { Joining, KnownHosts } from './readiness-evidence.ts';
@@ -13,10 +19,10 @@ import type { SeedSurvey } from './seed-survey.ts';
 /*
  * Collects the answers that this node lacks before it may start a network: those of its seeds, and those of the other
  * processes on its host. Each missing answer is a blocker. If the node has no seeds, a process of another service (a
- * stranger) is one only if it is silent and on this network. `local-processes.ts` tells the services apart.
+ * stranger) is one only if it is on this network, and is silent or rejects this node. `local-processes.ts` tells the services apart.
  */
 
-type Context = Uses<'config' | 'local' | 'ports' | 'table'> & {
+type Context = Uses<'config' | 'endpoints' | 'local' | 'ports' | 'table'> & {
   readonly localProcesses: LocalProcesses;
   readonly networkMarkers: NetworkMarkerSockets;
   readonly rejoin: Pick<Rejoin, 'savedPeers'>;
@@ -25,6 +31,29 @@ type Context = Uses<'config' | 'local' | 'ports' | 'table'> & {
 
 /** See `ReadinessEvidence.bootstrapBlockers`. */
 export function bootstrapBlockers(context: Context, joining?: Joining): BootstrapBlocker[] {
+  const blockers = missingAnswers(context, joining);
+  // Two projects on a laptop share the library's own networks whenever both use the same add-on.
+  if (joining === undefined || joining.isLibraryNetwork) return blockers;
+  return [...blockers, ...rejectingNeighbours(context, joining.network)];
+}
+
+/** The processes on this host that have rejected this node, and are on a network or may be. */
+function rejectingNeighbours(context: Context, network: string): BootstrapBlocker[] {
+  const { config, endpoints, local, networkMarkers, seeds } = context;
+  return (config.bindPorts === null ? [] : portsOf(config.bindPorts)).flatMap((port) => {
+    const address = { host: workersHost(config), port };
+    const { host } = local.address;
+    const rejection = seeds.rejectionAt(address);
+    if (rejection === null || endpoints.find({ host, port }) !== undefined) return [];
+    const isOn = networkMarkers.isOn(address, network);
+    if (isOn !== null) return isOn ? rejectingNeighbour(address, rejection) : [];
+    // Its networks are being read, which takes a moment.
+    const facts = { host, mayHoldTables: true, isConfirmed: false };
+    return silentLocalProcess({ address, role: 'unknown' }, facts);
+  });
+}
+
+function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[] {
   const { localProcesses, rejoin } = context;
   const { cluster, isServing, network = '' } = joining ?? {};
   const isStranger = (it: Address): boolean => localProcesses.kindOf(it, network) === 'stranger';
@@ -63,6 +92,8 @@ function isLeftOpen(blocker: BootstrapBlocker, { endedHosts, liveHosts }: KnownH
     case 'staleAnswer':
     case 'failedLookup':
       return hidesHosts(blocker);
+    case 'rejectingNeighbour':
+      return true;
     case 'silentHost':
       return !blocker.mayBeTwin && isOpen(blocker.host, blocker.contact === 'unasked');
     case 'silentProcess':
@@ -89,9 +120,9 @@ function localProcessBlocker(
   const isOn = joining !== undefined && networkMarkers.isOn(address, joining.network);
   if (kind === 'stranger' && isOn === false) return null;
   const guess = isOn === true ? 'onNetwork' : 'unknown';
-  const process: LocalSuspect = { address, role: isReplica ? 'replica' : guess };
+  const suspect: LocalSuspect = { address, role: isReplica ? 'replica' : guess };
   if (rejection === null)
-    return silentLocalProcess(process, {
+    return silentLocalProcess(suspect, {
       host: local.address.host,
       mayHoldTables: isReplica || isOn !== false || seeds.listsOwnRange(),
       isConfirmed: !seeds.hasOutdatedAnswer(address) && (kind !== 'stranger' || isOn === true),
@@ -99,5 +130,5 @@ function localProcessBlocker(
   // A rejection is only in doubt if some other member accepts our key. If a replica rejects us, that member must be on
   // this network, because acceptance by another service does not show that the key is right for ours.
   const isDisputed = isReplica ? joining?.isAlone === false : table.memberCount() > 1;
-  return rejectingLocalProcess(process, rejection, isDisputed);
+  return rejectingLocalProcess(suspect, rejection, isDisputed);
 }

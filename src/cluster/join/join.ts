@@ -20,6 +20,7 @@ import {
   resolveJoinTarget,
   resolverFor,
 } from './join-targets.ts';
+import type { Exchange, MovedSeeds } from './moved-seeds.ts';
 import { RankedQueue } from './ranked-queue.ts';
 import type { SeedPingsContext } from './seed-pings.ts';
 import { SeedPings } from './seed-pings.ts';
@@ -31,6 +32,7 @@ import type { UnlistedSeeds } from './unlisted-seeds.ts';
 export type JoinContext = RetriesContext &
   SeedPingsContext &
   Uses<'listening' | 'local' | 'rejections' | 'table'> & {
+    readonly movedSeeds: MovedSeeds;
     readonly seeds: SeedSurvey;
   };
 
@@ -42,8 +44,7 @@ export interface JoinAttempt {
 }
 
 export interface JoinerHooks {
-  /** Runs a full push/pull with an address. @returns a function that cancels it without calling `done` */
-  readonly exchange: (to: Address, done: PushPullCallback) => () => void;
+  readonly exchange: Exchange;
   /** Selects which of a target's addresses to contact. The default is all of them. */
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
   /** Asked just before each contact, which is skipped if this returns false. `first` is the host's first port. */
@@ -264,11 +265,12 @@ export class Joiner {
   }
 
   #contact(step: Step, to: Address): void {
-    const { seeds } = this.#context;
+    const { movedSeeds, seeds } = this.#context;
     this.#listsUs ||= isOwnAddress(this.#context, to);
     const attempt = (done: PushPullCallback): (() => void) => {
       step.askedAt = seeds.contacting(to);
-      return this.#hooks.exchange(to, done);
+      const { exchange } = this.#hooks;
+      return step.search === undefined ? movedSeeds.follow(to, exchange, done) : exchange(to, done);
     };
     step.cancel = contactWithRetries(this.#context, to, attempt, (error) =>
       this.#contactEnded(step, to, error),

@@ -18,7 +18,7 @@ import { bindingOf, bindingsAt } from './network-marker-sockets.ts';
  *
  * Some replicas count as unidentified too: another user's process on macOS, and on Linux a process under Bun for one
  * under Node.js, and the reverse. A process that has only entered our network with `joinNetwork()` is a stranger, so it
- * is skipped without a warning if it rejects our key.
+ * only raises a warning if it rejects our key.
  */
 
 type Context = Uses<'config' | 'delegates' | 'endpoints' | 'local' | 'ports'> & {

@@ -1,75 +1,161 @@
-import type { Address, StreamConnection } from '../../runtime/index.ts';
-import { isMember, portsOf } from '../../memberlist/index.ts';
-import type { Uses } from '../../memberlist/index.ts';
-import type { SeedHost } from './seed-survey.ts';
+import type { PingContext, PushPullCallback, Uses } from '../../memberlist/index.ts';
+import { isClosedPort, isRejection, portsOf } from '../../memberlist/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { formatAddress } from '../../runtime/index.ts';
 import { isOwnHost } from './own-host.ts';
+import type { SeedSurvey } from './seed-survey.ts';
+import { setBounded } from './seed-survey.ts';
 
-type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'>;
-
-/** A process searches at most this many hosts in total. */
-const MAX_HOSTS = 8;
-
-/**
- * Warns if nothing listens at a seed's port, but something does at another port of `bindPorts` on that host. That
- * happens in a reload: the new process starts while the old one still holds the port, and so takes another.
+/*
+ * Finds the member of a seed such as `10.0.0.5:7946` after a reload has moved it: the new process starts while the old one
+ * still holds the port, and so takes another of `bindPorts`.
  *
- * The node only opens a connection and closes it again. It does not join there, because the port may have been named to
- * keep two clusters apart, and it sends nothing that another cluster would warn about.
+ * A port may also have been named to keep two clusters on one host apart. So this node only pings the other ports, which
+ * merges nothing. It joins a listener whose ack says that the seed's port is in its own range, and ignores any other.
  */
+
+type Context = Uses<
+  'config' | 'delegates' | 'endpoints' | 'listening' | 'local' | 'ports' | 'table'
+> &
+  Pick<PingContext, 'pinger'> & {
+    readonly seeds: SeedSurvey;
+    readonly seedChecks: { ignoredListener(seed: Address, port: number): void };
+  };
+
+/** Exchanges member lists with an address. @returns a function that cancels it without calling `done` */
+export type Exchange = (to: Address, done: PushPullCallback) => () => void;
+
+/** What is at another port of a seed's host. `unreached`: no connection comes about, as behind a firewall. */
+type Finding = 'member' | 'stranger' | 'closed' | 'unreached';
+
+/** Workers take the low ports first. */
+const PORTS_AT_ONCE = 4;
+/** Long enough for one lost SYN. */
+const CONNECT_MS = 1_500;
+const ANSWER_MS = 5_000;
+/** Pods start, and DNS drops stopped ones, within this time. */
+const SETTLED_MS = 30_000;
+/** A listener with another key warns of each ping, so it is left alone for this long. */
+const REJECTED_MS = 3_600_000;
+
 export class MovedSeeds {
   readonly #context: Context;
-  readonly #searched = new Set<string>();
-  readonly #dials = new Set<StreamConnection>();
+  /** When a listener last rejected this node, by its address. */
+  readonly #rejectedAt = new Map<string, number>();
 
   constructor(context: Context) {
     this.#context = context;
   }
 
-  /**
-   * Tries the other ports of a seed's host, if all the ports that the seeds name there are closed and no member is
-   * known on that host. Each host is searched only once.
-   */
-  check(seeds: readonly SeedHost[]): void {
-    const { config, table } = this.#context;
-    if (config.bindPorts === null) return;
-    const members = table.all().filter(isMember);
-    const fine = new Set([
-      ...seeds.filter(({ namesClosedPort }) => !namesClosedPort).map(({ host }) => host),
-      ...members.map(({ address }) => address.host),
-    ]);
-    for (const { host, port } of seeds) {
-      if (this.#searched.size >= MAX_HOSTS) return;
-      if (fine.has(host) || this.#searched.has(host) || isOwnHost(this.#context, host)) continue;
-      this.#searched.add(host);
-      const ports = portsOf(config.bindPorts).filter((other) => other !== port);
-      this.#search({ host, port }, ports);
-    }
+  /** Runs an exchange with an address. If that is a seed whose member has moved, it runs one with that member instead. */
+  follow(seed: Address, exchange: Exchange, done: PushPullCallback): () => void {
+    const { config, seeds } = this.#context;
+    let cancel = exchange(seed, (error) => {
+      const { bindPorts } = config;
+      if (error === null || bindPorts === null || !isClosedPort(error)) return done(error);
+      const range = portsOf(bindPorts);
+      const isSought = range.includes(seed.port) && this.#isWorthSearching(seed);
+      const named = isSought ? seeds.namedPortsAt(seed.host) : [];
+      if (!named.includes(seed.port) || isOwnHost(this.#context, seed.host)) return done(error);
+      const search = (ports: readonly number[]): void => {
+        if (ports.length === 0 || !this.#isWorthSearching(seed)) return done(error);
+        const some = ports.slice(0, PORTS_AT_ONCE);
+        cancel = this.#askAll(seed, some, (findings) => {
+          const port = some[findings.indexOf('member')];
+          if (port !== undefined) return void (cancel = this.#join(seed, port, exchange, done));
+          // A firewall that drops these ports would drop the rest too.
+          search(findings.every((it) => it === 'unreached') ? [] : ports.slice(PORTS_AT_ONCE));
+        });
+      };
+      search(range.filter((port) => !named.includes(port)));
+    });
+    return () => cancel();
   }
 
-  stop(): void {
-    const dials = [...this.#dials];
-    this.#dials.clear();
-    for (const dial of dials) dial.destroy();
+  /** A node that has found its cluster searches only a host that has long been without a member, as after a partition. */
+  #isWorthSearching(seed: Address): boolean {
+    const { delegates, seeds, table } = this.#context;
+    const { readiness } = delegates;
+    const hasCluster = readiness ? readiness.readyMember() === 'known' : table.memberCount() > 1;
+    if (!hasCluster) return true;
+    return seeds.closedMs(seed) >= SETTLED_MS && !hasMemberOn(this.#context, seed.host);
   }
 
-  /** Tries the ports in turn, for as long as they are closed. A firewall that drops one would drop the rest too. */
-  #search(seed: Address, [port, ...rest]: readonly number[]): void {
-    if (port === undefined) return;
-    const { ports, warn } = this.#context;
-    const dial: StreamConnection = ports.transport.dial(
-      { host: seed.host, port },
-      {
-        onOpen: () => {
-          if (this.#dials.delete(dial)) warn.seedMoved(seed, port);
-          dial.destroy();
-        },
-        onData: () => undefined,
-        onClose: (error) => {
-          if (this.#dials.delete(dial) && error?.fields['reason'] === 'refused')
-            this.#search(seed, rest);
-        },
-      },
+  #join(seed: Address, port: number, exchange: Exchange, done: PushPullCallback): () => void {
+    const moved = { host: seed.host, port };
+    const end = this.#context.seeds.standsIn(moved, seed);
+    const cancel = exchange(moved, (error) => {
+      end();
+      done(error);
+    });
+    return () => {
+      end();
+      cancel();
+    };
+  }
+
+  /** Calls back once a member is found, or all ports have been asked. */
+  #askAll(
+    seed: Address,
+    ports: readonly number[],
+    done: (findings: readonly (Finding | null)[]) => void,
+  ): () => void {
+    const findings = ports.map((): Finding | null => null);
+    const cancels = ports.map((port, at) =>
+      this.#ask(seed, port, (finding) => {
+        findings[at] = finding;
+        if (finding === 'stranger') this.#context.seedChecks.ignoredListener(seed, port);
+        if (finding !== 'member' && findings.includes(null)) return;
+        cancelAll();
+        done(findings);
+      }),
     );
-    this.#dials.add(dial);
+    const cancelAll = (): void => {
+      for (const cancel of cancels) cancel();
+    };
+    return cancelAll;
   }
+
+  #ask(seed: Address, port: number, done: (finding: Finding) => void): () => void {
+    const { listening, pinger, ports } = this.#context;
+    const address = { host: seed.host, port };
+    const rejectedAt = this.#rejectedAt.get(formatAddress(address)) ?? -Infinity;
+    if (ports.clock.now() - rejectedAt < REJECTED_MS) {
+      const turn = ports.clock.schedule(0, () => done('stranger'));
+      return () => turn.cancel();
+    }
+    let isConnected = false;
+    const end = (finding: Finding): void => {
+      cancel();
+      done(finding);
+    };
+    const timer = listening.schedule(CONNECT_MS, () => isConnected || end('unreached'));
+    const cancelPing = pinger.streamPing(
+      { name: '', address },
+      ANSWER_MS,
+      (outcome, error, ack) => {
+        const { firstPort = 0, lastPort = 0 } = ack ?? {};
+        if (firstPort <= seed.port && seed.port <= lastPort) return end('member');
+        if (error !== null && isRejection(error))
+          setBounded(this.#rejectedAt, formatAddress(address), ports.clock.now());
+        if (isConnected || outcome === 'answered') return end('stranger');
+        end(error !== null && isClosedPort(error) ? 'closed' : 'unreached');
+      },
+      { onConnected: () => (isConnected = true) },
+    );
+    const cancel = (): void => {
+      timer.cancel();
+      cancelPing();
+    };
+    return cancel;
+  }
+}
+
+/** Whether a member is listed at some port of `bindPorts` on a host. */
+export function hasMemberOn(
+  { config, endpoints }: Uses<'config' | 'endpoints'>,
+  host: string,
+): boolean {
+  const ports = config.bindPorts === null ? [] : portsOf(config.bindPorts);
+  return ports.some((port) => endpoints.find({ host, port }) !== undefined);
 }

@@ -23,7 +23,7 @@ export function bindingsAt(address: Address): string[] {
  *
  * These markers prove less than those of a service's names. Two projects with different keys may each have a network of
  * the same name. So a process that shares only a network with us is waited for until it answers or rejects us, and its
- * rejection does not keep this node from becoming ready.
+ * rejection only raises a warning.
  */
 export class NetworkMarkerSockets {
   readonly #context: Uses<'config' | 'delegates' | 'ports'>;

@@ -10,6 +10,8 @@ import type { BootstrapBlocker } from './blockers.ts';
 /** What the layer above knows of a network that this node is joining. */
 export interface Joining {
   readonly network: string;
+  /** Whether the library has joined it for an add-on. */
+  readonly isLibraryNetwork: boolean;
   /** Whether no other member is on the network. */
   readonly isAlone: boolean;
   /** Whether this member is ready on another network, and so has had its wait for the seeds. */
@@ -20,7 +22,7 @@ export interface Joining {
   readonly hasOldCopy?: boolean;
 }
 
-/** The hosts of live and of failed members, except those on which a holder of the network has failed. */
+/** The hosts of live members, and of those that have failed or left, except those on which a holder of the network has failed. */
 export type KnownHosts = Readonly<Record<'liveHosts' | 'endedHosts', ReadonlySet<string>>>;
 
 /** What the layer above can ask. */
@@ -56,7 +58,7 @@ export interface ReadinessEvidence {
   isOnlySeed(): boolean;
   /** Milliseconds since the node was first given seeds, or they last changed so that a wait begins anew. Null without seeds. */
   searchedMs(): number | null;
-  /** Call this when `ReadinessDelegate.seedWait()` has a new wait. The seeds are then asked until it is over. */
+  /** Call this when `ReadinessDelegate.seedWait()` may have become more urgent. */
   awaitSeeds(): void;
   /** Call this when the node has started its first network. It goes on asking the seeds with closed ports for a while. */
   keepAskingClosedPorts(): void;

@@ -10,6 +10,8 @@ import {
   failedLookup,
   ONLY_SELF,
   outOfReach,
+  outvoted,
+  rejectingSavedPeer,
   rejectingSeed,
   silentHost,
   silentReplicaAt,
@@ -39,18 +41,24 @@ const CALLER_MS = 20_000;
 
 /** The answers that the seeds still owe. @param savedPeers - a rejection there counts like one from a seed */
 export function seedBlockers(context: Context, savedPeers: readonly Address[]): BootstrapBlocker[] {
-  const { seeds, table } = context;
+  const { seeds } = context;
   const ofSavedPeers = savedPeers.flatMap((address) => {
     const rejection = seeds.rejectionAt(address);
-    return rejection === null ? [] : rejectingSeed(address, rejection, table.memberCount() > 1);
+    return rejection === null ? [] : rejectingSavedPeer(address, rejection);
   });
   const unregistered = seeds.origin.unregistered?.();
   const ofHosts = seeds.targets.flatMap((target) => targetBlockers(context, target));
+  const isMinority = isMinorityMissing(context, ofHosts);
+  const weighed = (blocker: BootstrapBlocker): BootstrapBlocker => {
+    if (blocker.kind === 'silentHost') return { ...blocker, isMinority };
+    if (blocker.kind !== 'rejected' || !doMostAccept(context)) return blocker;
+    return outvoted(blocker, isFixedList(context) ? 'fixedList' : 'lookup');
+  };
   return [
-    ...ofSavedPeers,
-    ...failedLookups(seeds),
+    ...ofSavedPeers.map(weighed),
+    ...failedLookups(seeds, isMinority),
     ...(unregistered === undefined ? [] : [brokenRegistry(unregistered)]),
-    ...withMinority(context, ofHosts),
+    ...ofHosts.map(weighed),
     ...staleAnswers(context),
     ...droppedHosts(context),
     ...predecessorsAnswer(context),
@@ -94,13 +102,15 @@ function mayBeNewerThanAnswer({ config, ports, table }: Context, host: string): 
 }
 
 /** Returns a blocker for the seed source and for each DNS name that has given no answer. */
-function failedLookups({ answers, origin }: SeedSurvey): BootstrapBlocker[] {
+function failedLookups({ answers, origin }: SeedSurvey, isMinority = false): BootstrapBlocker[] {
   const { missing, spare = [] } = origin;
-  const texts = missing === undefined ? [] : [missing];
+  const blockers = missing === undefined ? [] : [failedLookup(missing)];
   for (const [name, { failure }] of answers)
-    if (failure !== undefined) texts.push(`the lookup of ${name} ${failure}`);
-  if (spare.length > 0) texts.push(`${spare.length} of its seeds have not been asked yet`);
-  return texts.map(failedLookup);
+    if (failure !== undefined)
+      blockers.push(failedLookup(`the lookup of ${name} ${failure}`, isMinority));
+  if (spare.length > 0)
+    blockers.push(failedLookup(`${spare.length} of its seeds have not been asked yet`));
+  return blockers;
 }
 
 /**
@@ -162,7 +172,7 @@ function hostBlocker(
   );
   const hasAnswered = outcomes.includes('answered');
   const rejected = outcomes.find((outcome) => typeof outcome === 'object');
-  if (rejected !== undefined) return rejectingSeed({ host }, rejected.rejection, hasAnswered);
+  if (rejected !== undefined) return rejectingSeed(host, rejected.rejection, hasAnswered);
   // A sidecar proxy accepts connections to unused ports too, which makes them look like paused workers. It does not
   // intercept loopback, over which this node searches its own host (`bootstrap-blockers.ts`).
   if (seeds.isOwnRange(seed) && !outcomes.includes(undefined)) return null;
@@ -196,12 +206,30 @@ function closedBlocker(
   return seeds.closedPorts.answersPings(host) ? outOfReach(host, 'onlyUdp') : closedPorts(host);
 }
 
-/** Marks the silent hosts of a fixed list, if most of its hosts have answered. */
-function withMinority(context: Context, blockers: BootstrapBlocker[]): BootstrapBlocker[] {
-  if (blockers.length === 0 || !isFixedList(context)) return blockers;
-  const silent = new Set(blockers.flatMap((it) => (it.kind === 'silentHost' ? it.host : [])));
-  if (2 * silent.size >= context.seeds.listed.size) return blockers;
-  return blockers.map((it) => (it.kind === 'silentHost' ? { ...it, isMinority: true } : it));
+/** Whether the seeds are a fixed list, and fewer than half of its hosts are silent or behind a failed lookup. */
+function isMinorityMissing(context: Context, ofHosts: readonly BootstrapBlocker[]): boolean {
+  const { seeds } = context;
+  const missing = new Set(ofHosts.flatMap((it) => (it.kind === 'silentHost' ? it.host : [])));
+  for (const [name, { failure, hosts }] of seeds.answers)
+    if (failure !== undefined) missing.add(hosts[0] ?? name);
+  return missing.size > 0 && 2 * missing.size < hostCount(seeds) && isFixedList(context);
+}
+
+/** Whether most hosts of the seeds have let this node in. Its own host counts, unless a process there rejects it. */
+function doMostAccept(context: Context): boolean {
+  const { seeds } = context;
+  const accepting = [...seeds.listed.values()].filter((seed) => {
+    const outcomes = seeds.outcomes(seed);
+    if (outcomes.includes('answered') || outcomes.includes('partial')) return true;
+    return isOwnHost(context, seed.host) && !outcomes.some((it) => typeof it === 'object');
+  });
+  return 2 * accepting.length > hostCount(seeds);
+}
+
+/** The hosts of the seeds. A name whose lookup has only failed counts as one. */
+function hostCount({ answers, listed }: SeedSurvey): number {
+  const unknown = [...answers.values()].filter(({ failure, hosts }) => failure && !hosts.length);
+  return listed.size + unknown.length;
 }
 
 /**

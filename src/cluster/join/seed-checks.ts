@@ -1,10 +1,10 @@
 import type { Address, Timer } from '../../runtime/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
-import { MovedSeeds } from './moved-seeds.ts';
+import { hasMemberOn } from './moved-seeds.ts';
 import { findBetterHost } from './seed-routes.ts';
 import type { SeedHost } from './seed-survey.ts';
 
-type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'> & {
+type Context = Uses<'config' | 'endpoints' | 'local' | 'ports' | 'warn'> & {
   readonly seeds: { hosts(): SeedHost[] };
 };
 
@@ -13,10 +13,11 @@ type Context = Uses<'config' | 'local' | 'ports' | 'table' | 'warn'> & {
  * reach this node, a probe has almost surely arrived by then and has made the checks unnecessary.
  */
 const CHECK_AFTER_MS = 3_000;
+const MAX_LISTENERS = 8;
 
 /**
  * Warns of two mistakes that keep a node with seeds alone and cause no other error: the node advertises an address on
- * another network than its seeds, or a seed names a port at which its member no longer listens.
+ * another network than its seeds, or a seed names a closed port, beside which `moved-seeds.ts` has ignored a listener.
  *
  * The checks run a moment after the seeds have changed. They end for good once another machine has probed this node,
  * because that shows that others have found it and can reach it. The checks change nothing, and warn of each cause only
@@ -24,7 +25,8 @@ const CHECK_AFTER_MS = 3_000;
  */
 export class SeedChecks {
   readonly #context: Context;
-  readonly #moved: MovedSeeds;
+  /** By host, the first listener that was ignored there. Null once it has been judged. */
+  readonly #listeners = new Map<string, { readonly seed: Address; readonly port: number } | null>();
   #timer: Timer | null = null;
   /**
    * This node's address and the seeds' hosts at the latest check of the routes, so that the same check is not repeated.
@@ -35,7 +37,6 @@ export class SeedChecks {
 
   constructor(context: Context) {
     this.#context = context;
-    this.#moved = new MovedSeeds(context);
     const { config, ports } = context;
     this.#isOver = config.bindPorts === null && ports.transport.sourceHost === undefined;
   }
@@ -47,8 +48,14 @@ export class SeedChecks {
       this.#timer = null;
       const seeds = this.#context.seeds.hosts();
       this.#checkRoutes([...new Set(seeds.map(({ host }) => host))].sort());
-      this.#moved.check(seeds);
+      this.#checkListeners();
     });
+  }
+
+  ignoredListener(seed: Address, port: number): void {
+    if (this.#listeners.has(seed.host) || this.#listeners.size >= MAX_LISTENERS) return;
+    this.#listeners.set(seed.host, { seed, port });
+    this.seedsChanged();
   }
 
   /**
@@ -62,7 +69,14 @@ export class SeedChecks {
   stop(): void {
     this.#isOver = true;
     this.#timer?.cancel();
-    this.#moved.stop();
+  }
+
+  #checkListeners(): void {
+    for (const [host, listener] of this.#listeners) {
+      this.#listeners.set(host, null);
+      if (listener !== null && !hasMemberOn(this.#context, host))
+        this.#context.warn.seedMoved(listener.seed, listener.port);
+    }
   }
 
   #checkRoutes(hosts: readonly string[]): void {

@@ -12,7 +12,7 @@ import { isOwnAddress } from './own-host.ts';
 import type { Rejoin } from './rejoin.ts';
 import { emptyLocalPorts, localPortsToDial } from './same-host.ts';
 import type { Urgency } from './seed-pauses.ts';
-import { LEAST_PAUSE_MS, seedPauseMs } from './seed-pauses.ts';
+import { seedPauseMs } from './seed-pauses.ts';
 import { UnlistedSeeds } from './unlisted-seeds.ts';
 
 /*
@@ -136,15 +136,12 @@ export class SeedLoop {
     this.#enter({ name: 'unanswered' });
   }
 
-  /** Sets the timer for the next round. Call it when a wait for the seeds has begun. */
+  /** Sets the timer for the next round. Call it when a wait for the seeds has begun, or its end has come closer. */
   reschedule(): void {
     this.#timer?.cancel();
     if (!this.#isRunning) return;
     const { clock } = this.#context.ports;
-    const urgency = this.#urgency();
-    // The end of a wait can come closer at any time.
-    const lookAt = urgency?.reason === 'waiting' ? clock.now() + LEAST_PAUSE_MS : Infinity;
-    const at = Math.min(this.#searchAt, this.#extraSearchAt, this.#retryAt(urgency), lookAt);
+    const at = Math.min(this.#searchAt, this.#extraSearchAt, this.#retryAt(this.#urgency()));
     if (at < Infinity)
       this.#timer = clock.schedule(Math.max(0, at - clock.now()), () => this.#wake(at));
   }

@@ -29,8 +29,6 @@ type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn
 
 /** One address of a seed. */
 export interface SeedHost extends Address {
-  /** Whether the seed names the port, and the latest contact found nothing listening there. */
-  readonly namesClosedPort: boolean;
   /** All ports at which the seed may have a member. */
   readonly ports: readonly number[];
   readonly isFromDns: boolean;
@@ -205,11 +203,14 @@ export class SeedSurvey {
       const { host: written, port } = this.endpointOf(target);
       const [namesPort, isFromDns] = [hasPort(target), isDnsName(written)];
       const ports = bindPorts === null || namesPort ? [port] : portsOf(bindPorts);
-      return this.hostsOf(target).map((host) => {
-        const namesClosedPort = namesPort && this.outcome({ host, port }) === 'closedPort';
-        return { host, port, namesClosedPort, ports, isFromDns };
-      });
+      return this.hostsOf(target).map((host) => ({ host, port, ports, isFromDns }));
     });
+  }
+
+  /** The ports that the seeds name at a host. None if some seed stands for its whole range. */
+  namedPortsAt(host: string): number[] {
+    const targets = this.#targets.filter((target) => this.hostsOf(target).includes(host));
+    return targets.every(hasPort) ? targets.map((target) => this.endpointOf(target).port) : [];
   }
 
   /** The hosts of the seeds that are silent, refuse our keys, or have not been heard yet. */
@@ -230,6 +231,14 @@ export class SeedSurvey {
 
   isContacting(address: Address): boolean {
     return this.#contacting.has(formatAddress(address));
+  }
+
+  /** Lets what an address answers count for the running contact with a seed. @returns a function that ends that */
+  standsIn(address: Address, seed: Address): () => void {
+    const key = formatAddress(address);
+    const contact = this.#contacting.get(formatAddress(seed));
+    if (contact !== undefined) this.#contacting.set(key, contact);
+    return () => this.#contacting.get(key) === contact && this.#contacting.delete(key);
   }
 
   /** A contact was given up without a result. */
@@ -400,6 +409,12 @@ export class SeedSurvey {
     return contact?.outcome === 'closedPort' && !contact.isBeforeFailure;
   }
 
+  /** For how long the contacts with an address have found its port closed. */
+  closedMs(address: Address): number {
+    const contact = this.#contactWith(address);
+    return contact?.outcome === 'closedPort' ? this.#context.ports.clock.now() - contact.since : 0;
+  }
+
   hasOutdatedAnswer(address: Address): boolean {
     return this.outcome(address) === 'outdated';
   }
@@ -487,7 +502,7 @@ export class SeedSurvey {
 }
 
 /** Sets an entry, and forgets the one that was set longest ago if there are too many. */
-function setBounded<Value>(map: Map<string, Value>, key: string, value: Value): void {
+export function setBounded<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);
   const [oldest = key] = map.set(key, value).keys();
   if (map.size > MAX_OUTCOMES) map.delete(oldest);

@@ -1,8 +1,9 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, randomFraction } from '../../runtime/index.ts';
-import { isConfined, portsOf, withoutMembers } from '../../memberlist/index.ts';
+import { isConfined, withoutMembers } from '../../memberlist/index.ts';
 import type { PingContext, Uses } from '../../memberlist/index.ts';
 import type { AbsentMembers } from './absent-members.ts';
+import { hasMemberOn } from './moved-seeds.ts';
 import { isOwnHost } from './own-host.ts';
 
 /*
@@ -76,7 +77,7 @@ export class UnlistedSeeds {
       isWanted: (to, first) => {
         if (endpoints.find(to) !== undefined || !this.#mayPing(to)) return true;
         const isFirst = to.port === first.port;
-        if (!isFirst && this.#hasMember(to)) return false;
+        if (!isFirst && hasMemberOn(this.#context, to.host)) return false;
         if (!isSettled() || (isFirst && (dials -= 1) >= 0)) return true;
         this.#ping(to, first);
         return false;
@@ -117,7 +118,7 @@ export class UnlistedSeeds {
         if (endpoints.find(to) !== undefined) return false;
         if (!this.#mayPing(to)) return true;
         const isFirst = to.port === first.port;
-        if (!isFirst && this.#hasMember(to)) return false;
+        if (!isFirst && hasMemberOn(this.#context, to.host)) return false;
         const key = formatAddress(first);
         const { isDialled = true, isPinged = true } = lots.get(key) ?? {};
         const isDue = table.memberCount() <= 1 || now - (since.get(key) ?? now) >= SETTLED_MS;
@@ -138,13 +139,6 @@ export class UnlistedSeeds {
   #mayPing({ host }: Address): boolean {
     const { config, ports } = this.#context;
     return !isOwnHost(this.#context, host) && !isConfined(config, ports.transport);
-  }
-
-  /** Whether a worker is listed on a host. It searches the other ports there itself. */
-  #hasMember({ host }: Address): boolean {
-    const { config, endpoints } = this.#context;
-    const ports = config.bindPorts === null ? [] : portsOf(config.bindPorts);
-    return ports.some((port) => endpoints.find({ host, port }) !== undefined);
   }
 
   #ping(address: Address, first: Address): void {

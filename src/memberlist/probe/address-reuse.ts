@@ -101,7 +101,8 @@ export class AddressReuse {
     const { config, pinger } = this.#context;
     const { address } = record;
     if (this.#lastResponderAt(address) !== record) return;
-    pinger.streamPing({ name: '', address }, config.probe.timeoutMs, (_outcome, _error, name) => {
+    pinger.streamPing({ name: '', address }, config.probe.timeoutMs, (_outcome, _error, ack) => {
+      const name = ack?.payload;
       if (name === undefined || this.#lastResponderAt(address) !== record) return;
       if (name.length === 0) this.#answeredNamelessly(record);
       else if (!equalBytes(name, utf8(record.name))) this.#endUnlessHeard(record);

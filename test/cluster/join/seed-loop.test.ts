@@ -130,9 +130,8 @@ test('a node that waits for long asks its seeds less often, but every second bef
     const network = await db.joinNetwork('shop', { waitForSync: false });
     const retries = await retriesWithin(116_500, db, world);
     assert.ok(retries > 10 && retries < 30, `${retries} retries`);
-    await world.spawn({ join: false, host: SEED });
-    await db.waitForMembers(2, { timeoutMs: 1_500 });
-    await network.ready({ timeoutMs: 1_000 });
+    assert.equal(await retriesWithin(4_000, db, world), 3);
+    assert.equal(network.standing, 'ready');
   }));
 
 test('a node that follows a source and knows nobody keeps asking, also without the periodic check', () =>

@@ -1,6 +1,6 @@
 import type { BootstrapBlocker, SeedWait } from '../../../cluster/index.ts';
 import type { Address } from '../../../runtime/index.ts';
-import { isExisting } from '../../config.ts';
+import { isExisting, LIBRARY_PREFIX } from '../../config.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { LocalCopy } from './local-copy.ts';
@@ -114,9 +114,8 @@ export class JoinAttempt {
     // Both show that a cluster exists.
     if (cause === 'refused' || (cause !== 'seeds' && this.tables.readyMembers().length > 0))
       this.waited.restart();
-    const awaitedSeeds = this.#awaitsSeeds;
     this.#awaitsSeeds = cause === 'seeds' || cause === 'refused';
-    if (this.#awaitsSeeds && !awaitedSeeds) this.#parts.state.membership.readiness.awaitSeeds();
+    if (this.#awaitsSeeds) this.#parts.state.membership.readiness.awaitSeeds();
   }
 
   #fetch(sources: readonly string[]): void {
@@ -180,15 +179,18 @@ export class JoinAttempt {
     const { membership, nodes, replica } = this.#parts.state;
     const { network } = this.#own;
     const isAlone = sourcesOf(this.#parts.state, network).length === 0;
-    const joining = { network, isAlone, isServing, hasOldCopy: this.#hasOnlyOldFiles };
+    const isLibraryNetwork = network.startsWith(LIBRARY_PREFIX);
+    const hasOldCopy = this.#hasOnlyOldFiles;
+    const joining = { network, hasOldCopy, isAlone, isLibraryNetwork, isServing };
     if (isServing || !hasReadyPeer) return membership.readiness.bootstrapBlockers(joining);
     // A holder's closed port may be a policy that refuses this node.
     const held = new Set(replica.failureReports.holders(network).map((it) => it.address.host));
     const hostsOf = (some: readonly Address[]): Set<string> =>
       new Set(some.map(({ host }) => host).filter((host) => !held.has(host)));
+    const left = replica.failureReports.leavers().map(({ address }) => address);
     const cluster = {
       liveHosts: hostsOf(nodes.names('active').flatMap((it) => nodes.get(it)?.address ?? [])),
-      endedHosts: hostsOf(replica.failureReports.addresses()),
+      endedHosts: hostsOf([...replica.failureReports.addresses(), ...left]),
     };
     return membership.readiness.bootstrapBlockers({ ...joining, cluster });
   }

@@ -47,15 +47,27 @@ function limitOf(blocker: BootstrapBlocker, patience: Patience): number {
       return LONG_WAIT_MS;
     case 'droppedHost':
       return hasSavedCopy ? 0 : blocker.waitMs;
+    case 'rejectingNeighbour':
+      return 0;
     case 'silentHost':
+    case 'failedLookup':
       return limitOfSilence(patience, blocker.isMinority);
     case 'silentProcess':
       return blocker.mayHoldTables ? limitOfSilence(patience) : dnsCacheMs;
-    case 'failedLookup':
     case 'outOfReach':
-    case 'rejected':
       return limitOfSilence(patience);
+    case 'rejected':
+      return limitOfSilence(patience, hasSavedCopy && blocker.outvotedIn === 'fixedList');
   }
+}
+
+/**
+ * Whether a blocker proves that a cluster has turned this member away. Otherwise a rejection counts as silence: if other
+ * processes there accept the member, or if it has saved tables and most hosts of its seeds do.
+ */
+export function isRefusal(blocker: BootstrapBlocker, { hasSavedCopy }: Patience): boolean {
+  if (blocker.kind !== 'rejected' || blocker.isDisputed) return false;
+  return !hasSavedCopy || blocker.outvotedIn === null;
 }
 
 export function limitOfSilence(patience: Patience, isMinority = false): number {
@@ -84,6 +96,7 @@ function mayStemFromDnsCache(blocker: BootstrapBlocker): boolean {
     case 'closedPorts':
     case 'droppedHost':
     case 'outOfReach':
+    case 'rejectingNeighbour':
       return false;
   }
 }

@@ -51,7 +51,7 @@ const BLOCKERS = {
   minority: { ...silentHost('x', 'unanswered'), isMinority: true },
   closed: closedPorts('x'),
   silent: silentHost('x', 'unanswered'),
-  rejected: rejectingSeed({ host: 'x' }, 'another key', false),
+  rejected: rejectingSeed('x', 'another key', false),
 };
 
 function blockersOf(...names: (keyof typeof BLOCKERS)[]): BootstrapBlocker[] {

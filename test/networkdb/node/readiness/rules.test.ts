@@ -57,7 +57,7 @@ test('a seed that refuses the node starts its wait for DNS anew', () => {
   cluster.blockers = [STALE];
   sync();
   clock.runFor(CACHE_MS - 2_000);
-  cluster.blockers = [rejectingSeed({ host: 'x' }, 'another key', false)];
+  cluster.blockers = [rejectingSeed('x', 'another key', false)];
   clock.runFor(1_000);
   cluster.blockers = [STALE];
   clock.runFor(CACHE_MS - 1_000);

@@ -53,9 +53,10 @@ test('a node that finds no seeds starts alone and retries after 1 s with backoff
     assert.equal(await node.db.join(every(60_000, find)), 0);
     await world.sleep(100_000);
     const pauses = askedAt.slice(1).map((at, i) => at - (askedAt[i] as number));
-    for (const [at, meanMs] of [1_000, 2_000, 4_000, 8_000, 16_000, 30_000].entries()) {
-      const pause = pauses[at] ?? 0;
-      assert.ok(pause >= 0.75 * meanMs && pause <= 1.25 * meanMs, `${at}: ${pause} ms`);
+    assert.ok(pauses.length >= 9);
+    for (const [at, pauseMs] of pauses.entries()) {
+      const mostMs = Math.min(1_000 * 1.5 ** at, 30_000);
+      assert.ok(pauseMs >= 0.75 * mostMs && pauseMs <= mostMs + 1, `${at}: ${pauseMs} ms`);
     }
     const alone = warnings.filter(({ code }) => code === 'WARN_ALONE');
     assert.equal(alone.length, 1);

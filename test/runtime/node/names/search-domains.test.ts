@@ -25,17 +25,18 @@ function failure(code: string): Error {
 function fakeDns(
   t: TestContext,
   zone: Readonly<Record<string, string | readonly object[] | readonly string[]>>,
+  { reported = 'ENOTFOUND', resolvConf = RESOLV_CONF } = {},
 ): void {
   const answer = async (name: string): Promise<readonly unknown[]> => {
     const found = zone[name] ?? 'ENOTFOUND';
     return typeof found === 'string' ? Promise.reject(failure(found)) : found;
   };
   t.mock.method(dns, 'lookup', (_: string, __: object, done: (error: Error) => void) => {
-    setImmediate(done, failure('ENOTFOUND'));
+    setImmediate(done, failure(reported));
   });
   t.mock.method(dns.promises.Resolver.prototype, 'resolve4', answer);
   t.mock.method(dns.promises.Resolver.prototype, 'resolveSrv', answer);
-  t.mock.method(files, 'readFile', async () => RESOLV_CONF);
+  t.mock.method(files, 'readFile', async () => resolvConf);
   syncBuiltinESMExports();
   t.after(() => {
     t.mock.restoreAll();
@@ -76,3 +77,22 @@ test('a later search domain answers while an earlier one fails', async (t) => {
   const { records } = await nodeServices('_gossip._tcp.members', undefined, signal);
   assert.deepEqual(records, [{ host: 'a.internal', port: 7946 }]);
 });
+
+for (const reported of ['ENOTFOUND', 'EAI_AGAIN']) {
+  test(`a short name that fails only bare is unknown, if the system reports ${reported}`, async (t) => {
+    fakeDns(t, { members: 'ESERVFAIL' }, { reported });
+    assert.equal(await find('members'), 'unknown');
+  });
+}
+
+for (const [what, name, resolvConf, zone] of [
+  ['without a search domain', 'members', 'options ndots:5\n', {}],
+  ['if it is asked bare first', 'members', 'search svc.internal\noptions ndots:0\n', {}],
+  ['if a search domain fails too', 'members', RESOLV_CONF, { 'members.svc.internal': 'ETIMEOUT' }],
+  ['if it has a dot', 'members.example', RESOLV_CONF, {}],
+] as const) {
+  test(`the failure of a bare name is an outage ${what}`, async (t) => {
+    fakeDns(t, { ...zone, [name]: 'ESERVFAIL' }, { reported: 'EAI_AGAIN', resolvConf });
+    assert.equal(await find(name), 'outage');
+  });
+}
