@@ -79,6 +79,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'registry: gateways cut off': 3,
   'rollouts: refusal': 10,
   'rollouts: partition': 10,
+  'rollouts: dead holders': 10,
   'endings: shared': 10,
   'endings: flushed writes': 200,
   'endings: durable writes': 1_000,

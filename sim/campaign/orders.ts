@@ -13,6 +13,7 @@ import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
 import { FAULTS, PLAIN } from './run/settings.ts';
 import { rangesOf } from './report.ts';
+import { DEAD_END_PROMISES } from './rollouts/dead-end.ts';
 import { ROLLOUT_PROMISES } from './rollouts/rollout.ts';
 import { SHOP_PROMISES } from './shop/shop.ts';
 import { TENANT_PROMISES } from './tenants/platform.ts';
@@ -167,6 +168,7 @@ function variantOf(values: CommandValues): Variant {
               ...TENANT_PROMISES,
               ...ENDING_PROMISES,
               ...ROLLOUT_PROMISES,
+              ...DEAD_END_PROMISES,
               ...FULL_PROMISES,
               ...KEY_PROMISES,
             ]),

@@ -11,6 +11,9 @@ export const HURDLES = ['silence', 'refusal', 'outage', 'freeze', 'partition', '
 
 export type Hurdle = (typeof HURDLES)[number];
 
+/** Faults that never end by themselves (`dead-end.ts`). */
+export const DEAD_ENDS = ['old key', 'dead pods', 'dead holders', 'moved seed'] as const;
+
 const KIND = 'deploy' satisfies StepKind;
 
 /** The faults of the paths that such a run takes over from its seed. */
@@ -24,11 +27,11 @@ export function isRolloutsSeed(seed: number): boolean {
 }
 
 /**
- * Turns the settings of a seed into the plan of such a run. A step's `other` is the index of its hurdle, `ms` is how
+ * Turns the settings of a seed into the plan of such a run. A step's `other` is the index of its hurdle or dead end, `ms` is how
  * long that lasts, and `key` is the seed of all else.
  */
 export function rolloutsPlanOf(drawn: Settings, below: Below): Plan {
-  const steps = HURDLES.map((_, id): Step => {
+  const steps = [...HURDLES, ...DEAD_ENDS].map((_, id): Step => {
     return { id, kind: KIND, node: 0, other: id, key: below(1 << 16), ms: 5_000 + below(200_000) };
   });
   const faults: Fault[] = [...drawn.faults.filter((fault) => OF_PATHS.includes(fault)), KIND];

@@ -17,15 +17,21 @@ export class Replica {
   joined: JoinedCluster | null = null;
   /** The settings that it had at the moment when it was ready. */
   keysWhenReady: readonly string[] = [];
-  /** When its latest process started, and whether that has said why it waits. */
+  /** When its latest process started, and what that has last said of its wait. */
   startedAt = 0;
-  hasExplained = false;
+  explanation: string | null = null;
+  readonly files: MemoryFiles;
   readonly #start: () => SimProcess;
 
-  constructor(world: World, host: string, join: Join, options: JoinClusterOptions) {
-    const files = new MemoryFiles();
-    const warn = (fields: object): void => {
-      this.hasExplained ||= 'code' in fields && fields.code === 'WARN_JOINING';
+  constructor(
+    world: World,
+    host: string,
+    join: Join,
+    options: JoinClusterOptions,
+    files = new MemoryFiles(),
+  ) {
+    const warn = (fields: object, message: string): void => {
+      if ('code' in fields && fields.code === 'WARN_JOINING') this.explanation = message;
     };
     const logger = { debug: ignore, info: ignore, warn, error: ignore };
     const main = async ({ runtime }: SimProcess): Promise<void> => {
@@ -39,10 +45,15 @@ export class Replica {
       }
     };
     this.#start = () => {
-      [this.startedAt, this.hasExplained] = [world.now, false];
-      return world.start(`${host} #${world.processes.length}`, main, { host, files });
+      this.startedAt = world.now;
+      this.explanation = null;
+      return world.start(`${host} #${world.processes.length} at ${world.now}`, main, {
+        host,
+        files,
+      });
     };
     this.host = host;
+    this.files = files;
     this.process = this.#start();
   }
 

@@ -138,9 +138,13 @@ export class Rollout {
       }
       await world.sleep(POLL_MS);
       waiting = waiting.filter(({ joined }) => joined === null);
-      for (const { hasExplained, host, startedAt } of waiting) {
+      for (const { explanation, host, startedAt } of waiting) {
         const isDue = world.now - startedAt > EXPLAINED_MS;
-        stage.check('explained', hasExplained || !isDue, `${host} has not said why it waits`);
+        stage.check(
+          'explained',
+          explanation !== null || !isDue,
+          `${host} has not said why it waits`,
+        );
         stage.check('resumed', world.now < deadline, `${host} is still joining`);
       }
     }

@@ -6,9 +6,11 @@ import { runEpisodes, Stage } from '../run/episodic.ts';
 import { programsOf } from '../run/mixes.ts';
 import type { Outcome, RunOptions } from '../run/outcome.ts';
 import type { Plan } from '../run/settings.ts';
+import { DeadEnd } from './dead-end.ts';
+import { HURDLES } from './plan.ts';
 import { Rollout } from './rollout.ts';
 
-/** Runs a plan of rollouts. `rollout.ts` has the promises that it checks. */
+/** Runs a plan of rollouts. `rollout.ts` and `dead-end.ts` have the promises that it checks. */
 export async function runRollouts({ settings, steps }: Plan, o: RunOptions): Promise<Outcome> {
   const { seed, duplicateRate, jitterMs, latencyMs, reapEntryMs, reorderRate } = settings;
   const programs = await programsOf(settings);
@@ -25,7 +27,10 @@ export async function runRollouts({ settings, steps }: Plan, o: RunOptions): Pro
       reapEntryMs,
       cast: (world) => new Stage(world, settings, programs[0] as Program),
       async live(stage) {
-        for (const step of steps) await new Rollout(stage, step).play(old, fresh);
+        for (const step of steps)
+          if (step.other < HURDLES.length) await new Rollout(stage, step).play(old, fresh);
+          // Members of 2.0 do not get out of these.
+          else if (joins.every((it) => it === joinCluster)) await new DeadEnd(stage, step).play();
       },
     },
     o,
