@@ -42,7 +42,7 @@ for (const [what, seeds, limitMs, declare] of [
   ['a fixed list', LIST, 40_000, test],
   ['a name', ['members'], 120_000, slow],
 ] as const) {
-  declare(
+  void declare(
     `with ${what}, one machine with an old key delays those with files as a silent one`,
     async () => {
       await simulate({}, async (world) => {
@@ -100,7 +100,7 @@ for (const [what, options, hasEntry, standing, declare] of [
   ['with a lasting entry', {}, true, 'joining', slow],
   ["with silentSeeds: 'wait'", { silentSeeds: 'wait' }, false, 'joining', slow],
 ] as const) {
-  declare(
+  void declare(
     `${what}, a replacement for dead pods that DNS lists is ${standing} after five minutes`,
     async () => {
       await simulate({}, async (world) => {

@@ -82,7 +82,8 @@ for (const [what, seeds, options] of [
       await world.sleep(LONG_MS);
       assertWaiting(...fresh);
       world.network.dropDial = world.network.dropPacket = null;
-      assert.deepEqual(await Promise.all(fresh.map((it) => sizeWhenReady(it))), [1, 1]);
+      // By now they ask their seeds every 10 s.
+      assert.deepEqual(await Promise.all(fresh.map((it) => sizeWhenReady(it, 11_000))), [1, 1]);
     });
   });
 }

@@ -12,7 +12,7 @@ const DNS: JoinClusterOptions = { seeds: ['members'] };
 const OWN_PORTS: JoinClusterOptions = { bindPorts: { from: 17946, to: 17977 } };
 
 /** A step that the warning names. It returns the member that must become ready, if that is a new process. */
-type Step = () => Promise<Replica | undefined> | undefined;
+type Step = (() => Promise<Replica | undefined>) | (() => void);
 
 interface Stuck {
   readonly member: Replica;
@@ -140,7 +140,7 @@ scene('a failed lookup', ['repair the lookup', IGNORE], async (world) => {
   return {
     member,
     steps: {
-      'repair the lookup': [() => void world.names.setFailing(false), 'copy'],
+      'repair the lookup': [() => world.names.setFailing(false), 'copy'],
       [IGNORE]: [() => restart(world, member, { ...DNS, silentSeeds: 'ignore' }), 'empty'],
     },
   };
@@ -231,7 +231,7 @@ scene('a paused replica on this host', ['let it run', 'end it', PORTS], async (w
     member,
     steps: {
       'let it run': [() => undefined, 'copy'],
-      'end it': [() => void paused.process.crash(), 'empty'],
+      'end it': [() => paused.process.crash(), 'empty'],
       [PORTS]: [() => restart(world, member, OWN_PORTS), 'empty'],
     },
   };
@@ -247,7 +247,7 @@ scene('a paused replica beside a seed', ['let that process run', 'end it'], asyn
     member,
     steps: {
       'let that process run': [() => undefined, 'copy'],
-      'end it': [() => void paused.process.crash(), 'empty'],
+      'end it': [() => paused.process.crash(), 'empty'],
     },
   };
 });
