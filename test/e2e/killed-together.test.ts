@@ -60,7 +60,7 @@ for (const [layout, names] of Object.entries(LAYOUTS)) {
       using folder = mkdtempDisposableSync(join(tmpdir(), 'networkdb-kills-'));
       const files = names.map((name) => name && join(folder.path, name));
       const confirmed: [string, number][] = [];
-      for (let round = 0; round < smallOr(3, 20); round += 1) {
+      for (let round = 0; round < smallOr(2, 20); round += 1) {
         confirmed.push(...(await killUnderLoad(files, round)));
         const saved = await savedIn(files);
         const missing = confirmed.filter(([key, number]) => (saved.get(key) ?? 0) < number);

@@ -22,10 +22,14 @@ import { LatestWrites } from './latest-writes.ts';
  *
  * The question is a barrier of the kind `save` behind the writes, so it takes no round trip of its own. If the link has
  * not carried all writes, the member must confirm them first. Members of 2.0 cannot answer, so their files count as none.
+ *
+ * A keeper may belong to another service, whose sick disk must delay only itself. So its file gets half a second, fails
+ * no flush, and is left alone for a minute if it was late. That does not hold if the caller asks for `durable`, or if a
+ * member shares that file.
  */
 
 type Context = Uses<
-  'attachments' | 'life' | 'localName' | 'networks' | 'nodes' | 'replica' | 'store'
+  'attachments' | 'clock' | 'life' | 'localName' | 'networks' | 'nodes' | 'replica' | 'store'
 >;
 
 interface Parts {
@@ -49,13 +53,21 @@ const NO_FILE =
 /** How long a file may take before another is asked too. The pause doubles, because the answers may only be far away. */
 const HEDGE_MS = 50;
 const MAX_PAUSE_MS = 400;
+const KEEPER_MS = 500;
+const PROBATION_MS = 60_000;
+
+/** What the flushes of a node have learnt of the other files. */
+interface Experience {
+  /** The member that has saved last. It is asked first, so that flushes share its syncs and avoid a sick disk. */
+  favourite: string;
+  readonly lateKeepers: Set<string>;
+}
 
 /** Finds the files for the flushes of a node. */
 export class Saves {
   readonly #parts: Parts;
   readonly #writes: LatestWrites;
-  /** The other member that has saved last. It is asked first, so that flushes share its syncs and avoid a sick disk. */
-  readonly #favourite = { name: '' };
+  readonly #experience: Experience = { favourite: '', lateKeepers: new Set() };
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -65,7 +77,7 @@ export class Saves {
   /** Covers the lasting writes that this node has made so far. */
   create(task: SaveTask): Saving {
     const writes = this.#writes.of(task.network, task.tables);
-    return new Saving(this.#parts, task, writes, this.#favourite);
+    return new Saving(this.#parts, task, writes, this.#experience);
   }
 }
 
@@ -74,7 +86,7 @@ export class Saving {
   readonly #parts: Parts;
   readonly #task: SaveTask;
   readonly #writes: readonly LatestWrite[];
-  readonly #favourite: { name: string };
+  readonly #experience: Experience;
   /** The number of the latest write that no file is known to have, or 0. */
   readonly #upTo: number;
   /** By member, this node included. One that is missing has yet to be asked. */
@@ -82,18 +94,20 @@ export class Saving {
   readonly #cancels: (() => void)[] = [];
   #ownFailure = '';
   #timer: Timer | null = null;
-  #isStopped = false;
+  #phase: 'created' | 'started' | 'stopped' = 'created';
+  /** Null until a file has been asked. */
+  #keepersEndAt: number | null = null;
 
   constructor(
     parts: Parts,
     task: SaveTask,
     writes: readonly LatestWrite[],
-    favourite: { name: string },
+    experience: Experience,
   ) {
     this.#parts = parts;
     this.#task = task;
     this.#writes = writes;
-    this.#favourite = favourite;
+    this.#experience = experience;
     this.#upTo = writes.reduce((most, it) => (it.saved ? most : Math.max(most, it.number)), 0);
   }
 
@@ -102,7 +116,11 @@ export class Saving {
     if (this.#upTo === 0) return commonTo(this.#writes.map((it) => it.saved ?? []));
     const savers = this.#saying('saved');
     if (savers.length > 0) return savers;
-    const answers = this.#candidates().map((name) => this.#answers.get(name) ?? 'asked');
+    const answers = this.#candidates().map((name) => {
+      const answer = this.#answers.get(name) ?? 'asked';
+      const isGivenUp = answer !== 'asked' || this.#experience.lateKeepers.has(name);
+      return isGivenUp && this.#isOptional(name) ? 'none' : answer;
+    });
     if (answers.includes('asked') || answers.includes('later')) return null;
     if (answers.includes('failed')) return this.#failures().join('; ');
     if (answers.includes('elsewhere')) return null;
@@ -117,24 +135,57 @@ export class Saving {
 
   /** Call this once the flush has put its writes on the links. */
   start(): void {
-    if (!this.#isStopped && this.outcome === null) this.#step(HEDGE_MS);
+    if (this.#phase === 'created') this.#phase = 'started';
+    this.resume();
+  }
+
+  /** Begins to ask, unless it has. A holder with a file may have become known since the start. */
+  resume(): void {
+    if (this.#phase !== 'started' || this.#keepersEndAt !== null || this.outcome !== null) return;
+    this.#keepersEndAt = this.#parts.state.clock.now() + KEEPER_MS;
+    this.#step(HEDGE_MS);
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#phase = 'stopped';
     this.#timer?.cancel();
     for (const cancel of this.#cancels) cancel();
   }
 
+  get #isStopped(): boolean {
+    return this.#phase === 'stopped';
+  }
+
   /** Asks one more file, and once more those that could not say yet. */
   #step(pauseMs: number): void {
-    this.#timer = this.#parts.state.life.after(pauseMs, () => {
+    const { clock, life } = this.#parts.state;
+    const keepersMs = Math.ceil((this.#keepersEndAt ?? 0) - clock.now());
+    this.#timer = life.after(keepersMs > 0 ? Math.min(pauseMs, keepersMs) : pauseMs, () => {
       this.#step(Math.min(2 * pauseMs, MAX_PAUSE_MS));
       if (!this.#isStopped) this.#task.onNews();
     });
+    if (keepersMs <= 0) this.#giveUpKeepers();
     const undecided = [...this.#saying('later'), ...this.#saying('elsewhere')];
     this.#askNext();
     for (const name of this.#candidates()) if (undecided.includes(name)) this.#ask(name);
+  }
+
+  #giveUpKeepers(): void {
+    const { lateKeepers } = this.#experience;
+    for (const name of this.#candidates()) {
+      const isOpen = (this.#answers.get(name) ?? 'asked') === 'asked';
+      if (!isOpen || !this.#isOptional(name) || lateKeepers.has(name)) continue;
+      lateKeepers.add(name);
+      this.#parts.state.life.after(PROBATION_MS, () => lateKeepers.delete(name));
+    }
+  }
+
+  /** Whether a holder is a keeper whose file the flush can do without. An operator's write through a keeper cannot. */
+  #isOptional(name: string): boolean {
+    const { attachments, localName } = this.#parts.state;
+    const { durable, network } = this.#task;
+    if (durable === true || name === localName || attachments.isMember(network, name)) return false;
+    return attachments.joined(network) !== undefined && this.#saying('elsewhere').length === 0;
   }
 
   #askNext(): void {
@@ -160,8 +211,9 @@ export class Saving {
     if (this.#isStopped) return;
     this.#answers.set(name, answer);
     if (answer === 'saved') {
+      this.#experience.lateKeepers.delete(name);
       for (const write of this.#writes) write.saved ??= [name];
-      if (name !== this.#parts.state.localName) this.#favourite.name = name;
+      if (name !== this.#parts.state.localName) this.#experience.favourite = name;
     } else if (isFirst && this.#saying('saved').length === 0) this.#askNext();
     this.#task.onNews();
   }
@@ -205,7 +257,8 @@ export class Saving {
     const rank = (name: string): number => {
       if (attachments.peer(name, network)?.file !== 'own')
         return name === replica.lockHolder ? 2 : 4;
-      if (name === this.#favourite.name) return 0;
+      if (this.#experience.lateKeepers.has(name)) return 4;
+      if (name === this.#experience.favourite) return 0;
       return attachments.isReady(network, name) ? 1 : 3;
     };
     const others = otherHolders(state, network)

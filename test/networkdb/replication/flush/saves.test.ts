@@ -151,6 +151,16 @@ test('without a file, a flush resolves unless it is told to be durable', async (
   });
 });
 
+test('a flush asks the file of a member that joins while it waits', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const [{ network, settings }] = await startAll(world, [null]);
+    settings.set('vat', '19');
+    const flushed = network.flush({ members: 1 });
+    await startOn(world, disk());
+    assert.deepEqual((await flushed).saved, ['n2']);
+  });
+});
+
 test('a flush waits for the takeover of a shared file whose holder has been killed', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const disks = shared();
