@@ -24,7 +24,7 @@ async function write(world: World): Promise<void> {
 const live = async (options: SimulateOptions) => simulate({ seed: 9, nodes: 2, ...options }, write);
 
 /** Lamport clocks follow the date, which starts at 1 January 2026 in every simulation. */
-const START = 189_388_800_000;
+const START = 189_388_800_000_000;
 
 slow(
   'trace.writes records written, deleted and received entries, with or without checks',
@@ -35,7 +35,7 @@ slow(
       const [written = 0, deleted = 0] = [0, 2].map((at) =>
         Number(lines[at]?.[1]?.split(' ').at(-1)),
       );
-      assert.ok(written >= START && written < deleted && deleted < START + 1_000);
+      assert.ok(written >= START && written < deleted && deleted < START + 1_000_000);
       assert.deepEqual(lines, [
         ['n1', `writes prod/t/k 5 bytes at time ${written}`],
         ['n2', `takes prod/t/k 5 bytes by n1 at time ${written}`],

@@ -13,8 +13,10 @@ export type OneOf = <T>(items: readonly T[]) => T;
 const VALUES = ['off', 'off', 'off', 'on', 'on', undefined];
 /** In each round, clients write a flag and log out. */
 export const ROUNDS = 8;
-/** Lamport times count milliseconds, so calls that are closer than a few have no order. */
+/** Writes are stamped with the date in milliseconds, so calls that are closer than a few have no order. */
 const APART_MS = 5;
+/** Far more writes than `APART_MS` has milliseconds. */
+const BURSTS = [20, 100, 400];
 
 export const EPISODES: Readonly<
   Record<Episode, (shop: Shop, step: Step, oneOf: OneOf) => Promise<void>>
@@ -55,6 +57,31 @@ export const EPISODES: Readonly<
     for (const old of [...shop.replicas]) {
       await Promise.all([serve(shop, shop.replicas, 200, oneOf), shop.start()]);
       await shop.end(old, 'stop');
+    }
+  },
+
+  /** A replica makes a burst of writes, to one key or to many. A moment later another, which has seen none, writes too. */
+  async race(shop, { key }, oneOf) {
+    if (!shop.ordersBursts) return;
+    for (const lifetime of ['owner', 'network'] as const) {
+      const first = oneOf(shop.replicas);
+      const second = oneOf(shop.replicas.filter((it) => it !== first));
+      const [job, isBusyKey] = [`job-${key}`, oneOf([true, false])];
+      shop.world.partition([[first.node]]);
+      for (let left = oneOf(BURSTS); left > 0; left -= 1)
+        first.jobs[lifetime].set(isBusyKey ? job : `row-${left}`, `${left} left`);
+      first.jobs[lifetime].set(job, 'done');
+      if (oneOf([true, false])) first.jobs[lifetime].delete(job);
+      await shop.world.sleep(APART_MS);
+      second.jobs[lifetime].set(job, 'cancelled');
+      shop.world.heal();
+      await shop.check();
+      const value = first.jobs[lifetime].get(job);
+      if (value !== 'cancelled')
+        shop.breach(
+          'order',
+          `${second.node.name} cancelled ${job} after a burst of ${first.node.name}, but it is ${value ?? 'absent'}`,
+        );
     }
   },
 

@@ -19,7 +19,8 @@ const EPISODES = [
   'idle',
 ] as const satisfies StepKind[];
 
-export type Episode = (typeof EPISODES)[number];
+/** Each run ends with a `race`. */
+export type Episode = (typeof EPISODES)[number] | 'race';
 
 const EPISODES_PER_RUN = 8;
 
@@ -66,6 +67,7 @@ export function shopPlanOf(
     );
     return { id, kind, node: below(60), other: below(60), key: below(1 << 16), ms };
   });
+  steps.push({ ...(steps.at(-1) as Step), id: EPISODES_PER_RUN, kind: 'race' });
   const faults = [...new Set(steps.flatMap((step) => faultOf(step) ?? []))];
   const options = RECIPES.map(oneOf).reduce((all, one) => ({ ...all, ...one }));
   const shop = { options, waitMs };

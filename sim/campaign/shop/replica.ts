@@ -16,6 +16,8 @@ export class Replica {
   readonly network: Network;
   /** The flags, as its subscriptions have reported them. */
   readonly watched: Map<string, string> = new Map();
+  /** A table of each lifetime, for bursts. */
+  readonly jobs: Readonly<Record<'owner' | 'network', Table<string>>>;
   changesHeard = 0;
   readonly #flags: Table<string>;
   readonly #bans: Table<string>;
@@ -25,6 +27,10 @@ export class Replica {
     this.node = node;
     this.network = network;
     this.#sessions = sessions;
+    this.jobs = {
+      owner: network.table('claims', utf8()),
+      network: network.table('jobs', utf8(), { lifetime: 'network' }),
+    };
     this.#flags = network.table('flags', utf8(), { lifetime: 'network' });
     this.#bans = network.table('bans', utf8(), { lifetime: 'network', ttlMs: 60_000 });
     for (const table of [this.#flags, this.#bans]) {

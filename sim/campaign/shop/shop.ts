@@ -1,6 +1,7 @@
 import type { World } from '../../../src/simulator/index.ts';
 import { BrokenPromise } from '../run/episodic.ts';
 import type { Program } from '../../../testkit/released-program.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import type { Settings } from '../run/settings.ts';
 import { codeOf } from '../service/caller.ts';
 import { Ledger } from './ledger.ts';
@@ -11,10 +12,11 @@ import { FLAGS, Replica } from './replica.ts';
  *
  *   toggles   once all agree, a flag has the value of its last confirmed call, or of a later call
  *   repeats   no watch reports a repeated value, and each still ends with the table's contents
+ *   order     a write beats a burst that ended a few milliseconds before it
  *   logins    a session that all replicas have got is served until its logout
  *   logouts   a replica that can reach the others serves no session whose logout has resolved
  */
-export const SHOP_PROMISES = ['toggles', 'repeats', 'logins', 'logouts'] as const;
+export const SHOP_PROMISES = ['toggles', 'repeats', 'order', 'logins', 'logouts'] as const;
 
 /** Enough for `wan` to redial failed members, and to compare tables with them. */
 const AGREEMENT_MS = 300_000;
@@ -37,6 +39,11 @@ export class Shop {
     this.#settings = settings;
     this.#program = program;
     world.createDb = program.create;
+  }
+
+  /** Members of 2.0 do not promise `order`. */
+  get ordersBursts(): boolean {
+    return this.#program.release === TODAY;
   }
 
   count(what: string): void {

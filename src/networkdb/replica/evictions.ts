@@ -6,6 +6,7 @@ import type { VersionVectors } from '../store/version-vectors.ts';
 import { isLasting, networkOf } from '../store/keyspaces.ts';
 import type { EntryStore } from '../store/store.ts';
 import { REMOVAL_BYTES } from '../store/store.ts';
+import { dateOfTime } from '../store/table-clock.ts';
 import type { IsNeeded } from '../store/tombstone-budget.ts';
 import { TombstoneBudget } from '../store/tombstone-budget.ts';
 import type { NodeServices } from './node-services.ts';
@@ -101,7 +102,7 @@ export class Evictions {
     // In a lasting table, the Lamport time of a tombstone is the date of the delete, which gives its age. In other
     // tables, the age is how much of the tombstone's retention time has passed.
     const ageMs = isLasting(keyspace)
-      ? startOfClocks(clock) - time
+      ? startOfClocks(clock) - dateOfTime(time)
       : options.reapEntryMs - countdown.leftMs(expiresAt);
     return Math.abs(ageMs) < SPREAD_MS;
   }

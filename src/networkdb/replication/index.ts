@@ -31,3 +31,4 @@ export { MAX_OTHERS } from './sync/join-sync.ts';
 export type { SyncRounds } from './sync/sync-rounds.ts';
 export type { PeerSyncStats } from './sync/sync-stats.ts';
 export { OWN_LEAVE } from './spread/gossip/cluster-gossip.ts';
+export { chooseTimeUnit } from './v2/time-unit.ts';

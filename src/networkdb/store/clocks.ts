@@ -7,10 +7,8 @@ import { StateError } from '../../runtime/index.ts';
  * write seen. Times above 2^53 - 1 are always rejected. After its first exchange with a peer the clock counts as
  * settled, and also rejects times that are implausibly far ahead.
  *
- * The table clock never falls behind the date, counted in milliseconds since 2020, and both clocks start there. So a
- * restarted cluster, which remembers nothing, is not beaten by replayed packets, and of two writes that know nothing of
- * each other the later one usually wins. A clock still runs ahead of the date above 1,000 events a second, or after it
- * has accepted a time from a member whose date is wrong. `stamps.ts` keeps such times out of lasting tables.
+ * Both clocks start at the date, counted in milliseconds since 2020. So a restarted cluster, which remembers nothing, is
+ * not beaten by replayed packets. The table clock goes on following the date (`table-clock.ts`).
  */
 
 /**
@@ -32,8 +30,8 @@ export function startOfClocks(clock: Pick<Clock, 'wallTime'>): number {
 }
 
 /**
- * How far a received time may lie ahead of a clock that has had its first exchange with a peer. At 1,000 writes a
- * second, 2^40 writes take decades.
+ * How far a received time in milliseconds may lie ahead of a clock that has had its first exchange with a peer. That is
+ * 35 years.
  */
 export const MAX_LAMPORT_JUMP: number = 2 ** 40;
 
@@ -53,15 +51,15 @@ export type TimeVerdict = 'ok' | 'unsafe' | 'jump';
 export class LamportClock {
   #time: number;
   #isSettled = false;
-  readonly #floor: (() => number) | undefined;
+  readonly #maxJump: number;
 
   /**
    * @param start - time before the first event
-   * @param floor - returns the least time for an event that happens now
+   * @param maxJump - how far a received time may lie ahead, once the clock is settled
    */
-  constructor(start = 0, floor?: () => number) {
+  constructor(start = 0, maxJump: number = MAX_LAMPORT_JUMP) {
     this.#time = start;
-    this.#floor = floor;
+    this.#maxJump = maxJump;
   }
 
   /** The current time. */
@@ -77,16 +75,17 @@ export class LamportClock {
   /**
    * Advances the clock for a local event.
    *
+   * @param floor - the least time for this event
    * @returns the new time
    * @throws StateError with `ERR_INTERNAL` when the range of safe integers is used up
    */
-  increment(): number {
+  increment(floor = 0): number {
     if (this.#time >= MAX_LAMPORT_TIME) {
       throw new StateError('ERR_INTERNAL', 'the Lamport clock has reached its maximum', {
         time: this.#time,
       });
     }
-    this.#time = Math.max(this.#time + 1, this.#floor?.() ?? 0);
+    this.#time = Math.max(this.#time + 1, floor);
     return this.#time;
   }
 
@@ -94,7 +93,7 @@ export class LamportClock {
   judge(time: number | bigint): TimeVerdict {
     if (typeof time === 'bigint' || !Number.isInteger(time) || time < 0) return 'unsafe';
     if (time > MAX_ACCEPTED_TIME) return 'unsafe';
-    if (this.#isSettled && time - this.#time > MAX_LAMPORT_JUMP) return 'jump';
+    if (this.#isSettled && time - this.#time > this.#maxJump) return 'jump';
     return 'ok';
   }
 

@@ -86,35 +86,14 @@ test('an overwritten value returns if the overwriter crashes before the first ow
 });
 
 // @shows rare-6
-test('an earlier write wins if its clock was ahead, or its key was written over 1,000 times a second', async () => {
-  for (const [dateOffsetMs, count] of [
-    [60_000, 1],
-    [0, 3_000],
-  ] as const) {
-    await simulate({ nodes: 1 }, async (world) => {
-      await world.spawn({ dateOffsetMs });
-      const tables = await tablesOf(world, LASTING);
-      world.partition([['n1']]);
-      for (let at = 1; at <= count; at += 1) tables[1].set('k', at < count ? `${at}` : 'earlier');
-      await world.sleep(1_000);
-      tables[0].set('k', 'later');
-      world.heal();
-      await world.sleep(10_000);
-      assert.deepEqual(valuesOf(tables), ['earlier', 'earlier']);
-    });
-  }
-});
-
-// @shows rare-7
-test('an earlier write wins if the later call had nothing to write', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
+test('an earlier write wins if its clock was ahead', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    await world.spawn({ dateOffsetMs: 60_000 });
     const tables = await tablesOf(world, LASTING);
-    tables[0].set('k', 'same');
-    await world.sleep(1_000);
     world.partition([['n1']]);
     tables[1].set('k', 'earlier');
     await world.sleep(1_000);
-    tables[0].set('k', 'same');
+    tables[0].set('k', 'later');
     world.heal();
     await world.sleep(10_000);
     assert.deepEqual(valuesOf(tables), ['earlier', 'earlier']);

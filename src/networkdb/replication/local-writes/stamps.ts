@@ -6,11 +6,12 @@ import type { StoredEntry } from '../../store/entry.ts';
 import type { TableLocation } from '../../store/map-keys.ts';
 import { hashOf } from '../../store/checksums.ts';
 import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
+import { chooseTimeUnit } from '../v2/time-unit.ts';
 
 /*
  * Chooses the Lamport time of a local write. An owned entry (one that disappears with its writer) takes the next time
- * of the table clock. That clock can be far ahead of the date, and then no longer says which of two unrelated writes
- * came later. So a write to a lasting table (`lifetime: 'network'`) takes the least time that meets the three
+ * of the table clock. After a time from a member whose date is ahead, that clock no longer says which of two unrelated
+ * writes came later. So a write to a lasting table (`lifetime: 'network'`) takes the least time that meets the three
  * conditions on the left, for the reasons on the right:
  *
  *   at least the date                     of two writes that know nothing of each other, the later wins
@@ -20,13 +21,15 @@ import { isExpiring, isLasting, networkOf } from '../../store/keyspaces.ts';
  * Lasting times therefore order the writes of one key only. The table clock stays at or above all of them.
  */
 
-type Context = Uses<'clock' | 'versionVectors' | 'tableClock'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'localName' | 'nodes' | 'versionVectors' | 'tableClock'
+>;
 
 /**
  * Returns the Lamport time for a new local write, and advances the table clock.
  *
  * @param held - the key's newest known version, even if hidden or deleted
- * @param calledAt - the date of the call as a Lamport time, if that is not now
+ * @param calledAt - the date of the call, as `startOfClocks()` gives it, if that is not now
  */
 export function stampOf(
   state: Context,
@@ -35,7 +38,9 @@ export function stampOf(
   calledAt?: number,
 ): number {
   const { clock, versionVectors, tableClock } = state;
-  const date = isLasting(location.keyspace) ? (calledAt ?? startOfClocks(clock)) : 0;
+  if (!tableClock.countsMicroseconds) chooseTimeUnit(state, networkOf(location.keyspace));
+  const isDated = isLasting(location.keyspace);
+  const date = isDated ? tableClock.timeOf(calledAt ?? startOfClocks(clock)) : 0;
   if (date === 0) return tableClock.increment();
   const time = Math.max(date, (held?.time ?? 0) + 1, versionVectors.cutoffOf(location) + 1);
   tableClock.witness(time);

@@ -228,6 +228,30 @@ async function writesAtOnce(cluster: InteropCluster, acting: Kind): Promise<stri
   return `${first.join()} after ${shown(tookMs)}`;
 }
 
+/**
+ * Our times count microseconds, and Go counts on from the highest that it has heard. So Go's write beats a burst that it
+ * has seen, and between our members the later write wins.
+ */
+async function writesAfterBursts(cluster: InteropCluster): Promise<string> {
+  const [ours, go, second] = actorAndRest(await growAttached(cluster, 'ours', 4));
+  await write(cluster, ours, 'job', 'queued');
+  await cluster.agree();
+  const entries = cluster.expected(network, table);
+  await cluster.ask(ours, { do: 'fill', network, table, key: 'row', value: 'x', count: PART });
+  for (let at = 0; at < PART; at += 1) entries.set(`row${at}`, 'x');
+  await write(cluster, ours, 'job', 'done');
+  await sleep(10);
+  await write(cluster, second as MemberNode, 'job', 'cancelled');
+  const tookMs = await cluster.agree();
+  for (const node of [go, ours, go]) {
+    await write(cluster, node, 'job', `taken by ${node.name}`);
+    await cluster.agree();
+  }
+  await remove(cluster, go, 'row0');
+  await cluster.agree();
+  return `${PART} writes, ${shown(tookMs)}`;
+}
+
 /** Three members write so fast that consecutive writes are in flight together. */
 async function writesQuickly(cluster: InteropCluster, acting: Kind): Promise<string> {
   const [actor, second, third] = actorAndRest(await growAttached(cluster, acting, 4));
@@ -269,6 +293,7 @@ export const NETWORKDB_SCENARIOS: readonly Scenario[] = [
   },
   { name: 'quick writes', family, run: writesQuickly },
   { name: 'one key at once', family, run: writesAtOnce },
+  { name: 'writes after a burst', family, run: writesAfterBursts, acting: ['ours'] },
   { name: 'large values', family, run: writesLarge, quick: 'ours' },
   { name: 'leave a network', family, run: leavesNetwork },
   { name: 'leave and rejoin race', family, run: leavesAndJoinsAgain },

@@ -72,7 +72,7 @@ test('once synced, a large clock jump is rejected with a warning', () => {
   const { self } = bench();
   receive(self, bulk([], 3));
   const before = self.engine.stats().clocks.table;
-  receive(self, tableEvent({ time: 2 ** 41 }));
+  receive(self, tableEvent({ time: 2 ** 51 }));
   assert.equal(dropped(self, 'time'), 1);
   assert.equal(self.engine.stats().clocks.table, before);
   assert.equal(self.warnings.length, 1);

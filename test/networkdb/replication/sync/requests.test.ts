@@ -128,9 +128,9 @@ test('a message from Go ends a request if it is later, and omits no network that
 test('times that are far ahead are refused once a whole sync has arrived', () => {
   const node = nodeWith(['a']);
   node.receiveSync('a', { time: 0 });
-  assert.equal(node.state.tableClock.judge(2 ** 41), 'ok');
+  assert.equal(node.state.tableClock.judge(2 ** 51), 'ok');
   node.receiveSync('a');
-  assert.equal(node.state.tableClock.judge(2 ** 41), 'jump');
+  assert.equal(node.state.tableClock.judge(2 ** 51), 'jump');
 });
 
 test('pushes are counted by their outcome', () => {
