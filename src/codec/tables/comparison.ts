@@ -61,6 +61,8 @@ export interface Comparison {
   readonly process?: number;
   /** uint32. In a reply: the `process` of its request. Absent for 0. */
   readonly asker?: number;
+  /** uint32. In a reply: the date by which its sender expires entries, in seconds since 1970. Absent for 0. */
+  readonly date?: number;
   /** A Lamport time. Later writes may still be in flight. */
   readonly settled: WireTime;
   readonly keyspaces: readonly ComparedKeyspace[];
@@ -150,6 +152,7 @@ export function decodeComparison(data: Uint8Array): Comparison {
     ...{ node, isAnswer, number, settled, keyspaces },
     ...(process > 0 && { process }),
     ...(asker > 0 && { asker }),
+    ...(m.date > 0 && { date: m.date }),
     ...(hasEntries && { hasEntries }),
     ...(hasWithheld && { hasWithheld }),
     ...(wantsMemory && { wantsMemory }),

@@ -71,6 +71,15 @@ export class DeadlineQueue<T extends { readonly deadline: number; index: number 
     return 1 + this.countUpTo(date, 2 * at + 1) + this.countUpTo(date, 2 * at + 2);
   }
 
+  /** Whether an item whose deadline is at most `date` passes a test. Linear in their number. */
+  someUpTo(date: number, test: (item: T) => boolean, at = 0): boolean {
+    const item = this.#heap[at];
+    if (item === undefined || item.deadline > date) return false;
+    return (
+      test(item) || this.someUpTo(date, test, 2 * at + 1) || this.someUpTo(date, test, 2 * at + 2)
+    );
+  }
+
   add(item: T): void {
     this.#settle(item, this.#heap.length);
   }

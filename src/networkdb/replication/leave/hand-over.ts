@@ -62,7 +62,10 @@ export async function handOver(
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const candidates = (): string[] => {
     const staying = otherHolders(state, network).filter(
-      (name) => confirmations.canConfirm(name) && confirmation.outcomes.get(name) !== 'leaving',
+      (name) =>
+        confirmations.canConfirm(name) &&
+        !confirmation.hasExpiredAt(name) &&
+        confirmation.outcomes.get(name) !== 'leaving',
     );
     return inTurn(localName, staying);
   };

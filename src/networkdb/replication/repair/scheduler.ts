@@ -3,6 +3,7 @@ import type { Timer } from '../../../runtime/index.ts';
 import { CodecError, sample } from '../../../runtime/index.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
+import { noteDate } from '../../replica/peers/dates.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import type { Checksum } from '../../store/checksums.ts';
 import { encodeChecksum } from '../../store/checksums.ts';
@@ -271,6 +272,7 @@ export class RepairScheduler {
     // flight, and might withhold them from the members that we invite next.
     if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
       this.#raiseStableTime(Number(message.settled));
+    if (message.date !== undefined) noteDate(this.#state, node, message.date);
     if (isAnswer) return this.client.answered(message);
     for (const { name } of keyspaces) this.onAsked(node, networkOf(name));
     if (message.wantsMemory === true) this.server.shareVectors(message, route);

@@ -1,6 +1,7 @@
 import type { ComparedRange, ComparedKeyspace, Comparison } from '../../../codec/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
+import { dateFor } from '../../replica/peers/dates.ts';
 import { currentWrite } from '../../replica/write.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isExpiredEntry } from '../../store/entry.ts';
@@ -110,8 +111,10 @@ export class ComparisonServer {
       // A flush counts a member whose checksums match as holding its writes. A node that is leaving will
       // not keep them, so it does not answer a check.
       if (!isRepair && state.life.hasLeft) return;
+      const date = dateFor(state, node);
       const answer = {
         ...answerHead(state, request),
+        ...(date > 0 && { date }),
         keyspaces,
         ...(hasEntries && { hasEntries, settled }),
       };

@@ -45,7 +45,7 @@ export class WaitingMarks {
   }
 
   /** @param whole - the copies that need no mark, because the file is replaced in one step and will have them in full */
-  isMarked({ keyspace }: StoredEntry, whole?: Arrivals): boolean {
+  isMarked({ keyspace }: Pick<StoredEntry, 'keyspace'>, whole?: Arrivals): boolean {
     const { withoutCopy } = this.#state.replica;
     if (withoutCopy.size === 0 && this.#unsaved.size === 0) return false;
     const network = networkOf(keyspace);
