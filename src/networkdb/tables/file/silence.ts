@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../../runtime/index.ts';
+import { TransportError } from '../../../runtime/index.ts';
 
 /*
  * A call to a volume that hangs, such as a hard NFS mount without its server, never returns and cannot be cancelled. It
@@ -9,6 +10,10 @@ import type { Clock, Timer } from '../../../runtime/index.ts';
 const TICK_MS = 1_000;
 /** How long a disk may leave a call unanswered. */
 const SILENT_MS = 30_000;
+
+export function silenceError(path: string): TransportError {
+  return new TransportError('ERR_FILE', `the disk of the file ${path} does not answer`, { path });
+}
 
 /** Notices that a disk has stopped answering. */
 export class Silence {
@@ -29,10 +34,15 @@ export class Silence {
     return this.#silentMs > this.#limitMs;
   }
 
-  /** Watches a call to the disk. */
-  async of<T>(call: Promise<T>): Promise<T> {
+  /** Begins to count the silence, until `stop()`. */
+  callBegan(): void {
     this.#openCalls += 1;
     this.#tickLater();
+  }
+
+  /** Watches a call to the disk. */
+  async of<T>(call: Promise<T>): Promise<T> {
+    this.callBegan();
     try {
       return await call;
     } finally {

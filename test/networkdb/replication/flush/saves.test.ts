@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { sessionStore } from '../../../../src/drivers/express-session/index.ts';
 import type { GossipError } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { programOf, TODAY } from '../../../../testkit/released-program.ts';
 import { LAST_RELEASE } from '../../../../testkit/released.ts';
+import { SlowDisk } from '../../../../testkit/slow-disk.ts';
 import type { Saver } from '../../../support/faulty-disk.ts';
 import { FaultyDisk, startOn, TABLES } from '../../../support/faulty-disk.ts';
 import { needs } from '../../../support/releases.ts';
@@ -172,6 +174,18 @@ test('a flush waits for the takeover of a shared file whose holder has been kill
   });
 });
 
+test('a flush also waits while that takeover reads a large file', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const files = new SlowDisk(12_000);
+    const holder = await startOn(world, files);
+    const { network, settings } = await startOn(world, files, { join: false });
+    await world.sleep(10_000);
+    holder.node.crash();
+    settings.set('vat', '19');
+    assert.deepEqual((await network.flush()).saved, ['n2']);
+  });
+});
+
 test('a flush rejects if a process outside the cluster keeps the lock of its file', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const files = disk();
@@ -195,6 +209,28 @@ slow('a file whose lock a member of 2.0 has counts as none', needs(LAST_RELEASE)
       const { saved, tookMs } = await network.flush();
       assert.deepEqual([saved, tookMs < 50], [[], true]);
       await assert.rejects(network.flush({ durable: true }), { code: 'ERR_FILE' });
+    }
+  });
+});
+
+test('a logout waits for a disk but a login does not, and neither fails with it', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const own = disk(200);
+    const [{ network }] = await startAll(world, [own]);
+    const store = sessionStore(network, { name: 'sessions' });
+    const timeOf = async (call: (done: (error?: unknown) => void) => void): Promise<number> => {
+      const since = world.now;
+      assert.ifError(await new Promise(call));
+      return world.now - since;
+    };
+    const session = { cookie: { originalMaxAge: 60_000 } };
+    for (const [fault, logoutMs] of [
+      [null, 200],
+      ['full', 0],
+    ] as const) {
+      own.fault = fault;
+      assert.equal(await timeOf((done) => store.set(`id-${fault}`, session, done)), 0);
+      assert.equal(await timeOf((done) => store.destroy(`id-${fault}`, done)), logoutMs);
     }
   });
 });

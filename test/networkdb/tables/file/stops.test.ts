@@ -72,3 +72,15 @@ test('a start beside a disk that hangs rejects at its timeout, or after half a m
     });
   }
 });
+
+test('a stop ends although the peers file is on the disk that hangs', async () => {
+  await simulate({ nodes: 0, config: { rejoin: { peersFile: '/data/peers' } } }, async (world) => {
+    const disk = new FaultyDisk();
+    const { node } = await startOn(world, disk);
+    disk.fault = 'hangs';
+    await startOn(world, null);
+    const since = world.now;
+    await node.db.stop();
+    assert.ok(world.now - since < 35_000);
+  });
+});
