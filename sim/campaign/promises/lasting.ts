@@ -1,9 +1,11 @@
+import { isInMicroseconds } from '../../../src/networkdb/store/table-clock.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import type { Event } from '../history/events.ts';
 import { LASTING, placeText } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { when } from './rule.ts';
+import { keep, when } from './rule.ts';
 import type { Version } from './versions.ts';
 import { entryIn, entryText, holds, versionOf, versionText } from './versions.ts';
 
@@ -59,8 +61,14 @@ export const LASTING_RULES: readonly Rule[] = [
           const isTimed = (write: Event): boolean => write.n < history.lifeOf(write).wrongSince;
           const winner = writes.find(({ value }) => value === entry.value);
           if (winner === undefined || !writes.every(isTimed)) continue;
+          // Members of 2.0 date their writes in milliseconds, so after a rollback theirs have no place among the others.
+          const isOrdered = (write: Event): boolean =>
+            !isInMicroseconds(entry.time) || keep(TODAY, history.lifeOf(write));
           const later = writes.find(
-            (write) => write.atMs > winner.atMs + APART_MS && history.stayOf(write)?.over === null,
+            (write) =>
+              write.atMs > winner.atMs + APART_MS &&
+              history.stayOf(write)?.over === null &&
+              isOrdered(write),
           );
           if (later === undefined) continue;
           yield `${placeText(place)} is '${entry.value}', written ${when(winner)}, although ${later.life} wrote it ${when(later)}`;

@@ -28,6 +28,8 @@ export function dateOfTime(time: number): number {
 
 /** Orders the writes to tables. */
 export class TableClock extends LamportClock {
+  /** Called once, when the clock has changed to microseconds. */
+  onMicroseconds: (() => void) | null = null;
   readonly #clock: Pick<Clock, 'wallTime'>;
 
   constructor(clock: Pick<Clock, 'wallTime'>) {
@@ -52,5 +54,11 @@ export class TableClock extends LamportClock {
 
   override increment(): number {
     return super.increment(this.timeOf(startOfClocks(this.#clock)));
+  }
+
+  override witness(time: number): void {
+    const wasInMilliseconds = !this.countsMicroseconds;
+    super.witness(time);
+    if (wasInMilliseconds && this.countsMicroseconds) this.onMicroseconds?.();
   }
 }

@@ -54,6 +54,19 @@ for (const route of ['a link', 'packets'])
     });
   });
 
+test('the file of such a member does not count as having the write', async () => {
+  await simulate({ seed: 1, nodes: 1 }, async (world) => {
+    const tokens = await tokensOf(world.node('n1'));
+    await tokensOf(await world.spawn({ config: WITH_FILE.config, dateOffsetMs: 2 * HOUR }));
+    await world.sleep(2_000);
+    for (const key of ['first', 'second']) {
+      tokens.set(key, 'stolen');
+      const { holders, saved } = await world.node('n1').db.network('shop')!.flush();
+      assert.deepEqual([holders, saved], [[], []]);
+    }
+  });
+});
+
 test('a member whose clock is half a minute ahead holds entries, although some end early', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [tokens] = await Promise.all(world.nodes.map(tokensOf));

@@ -3,6 +3,7 @@ import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import { listed } from '../../../memberlist/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { harmfulLeadMs } from '../../replica/peers/dates.ts';
 import { runsRelease3 } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { isLasting } from '../../store/keyspaces.ts';
@@ -29,7 +30,15 @@ import { LatestWrites } from './latest-writes.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'life' | 'localName' | 'networks' | 'nodes' | 'replica' | 'store'
+  | 'attachments'
+  | 'clock'
+  | 'expiry'
+  | 'life'
+  | 'localName'
+  | 'networks'
+  | 'nodes'
+  | 'replica'
+  | 'store'
 >;
 
 interface Parts {
@@ -228,6 +237,7 @@ export class Saving {
     const answers = (yield* sendSaveBarriers(outbox, tables)).map((ack) => ack?.save ?? 'later');
     // New progress means that the member may have refused or lost a write.
     if (outbox.progress !== progress) return 'later';
+    if (harmfulLeadMs(this.#parts.state, member, network, { tables }) > 0) return 'none';
     return answers.find((it) => it !== 'saved') ?? 'saved';
   }
 
@@ -239,7 +249,7 @@ export class Saving {
       members: () => this.#candidates().filter((name) => name === member),
       checksLeavers: true,
       onProgress: () => {
-        if (!confirmation.outcomes.has(member)) return;
+        if (!confirmation.outcomes.has(member) && !confirmation.hasExpiredAt(member)) return;
         confirmation.stop();
         done();
       },

@@ -26,7 +26,7 @@ export function chooseTimeUnit(state: Context, network: string): void {
 }
 
 /** A node knows the cluster once it is ready, or has the member list of one that is. */
-function knowsCluster(state: Context, network: string): boolean {
+export function knowsCluster(state: Context, network: string): boolean {
   const { attachments } = state;
   if (attachments.held(network)?.hasBeenReady === true) return true;
   return otherHolders(state, network).some(

@@ -136,6 +136,36 @@ test('a joiner that writes before it is ready beats an earlier write that it has
   });
 });
 
+test('writes from before a member has met anybody keep their place in the order', async () => {
+  await withShop([], async (shop) => {
+    const { world } = shop;
+    const one = await shop.start();
+    const write = (node: SimNode, key: string, value: string): void => {
+      for (const lifetime of LIFETIMES) tableOf(node, lifetime).set(key, value);
+    };
+    for (const key of ['replaced', 'deleted']) write(one, key, 'earlier');
+    const cutOff = await world.spawn({ join: false });
+    world.partition([[cutOff]]);
+    const joined = cutOff.db.join([one.host]);
+    const network = await cutOff.db.joinNetwork('shop', { waitForSync: false });
+    await world.sleep(1_000);
+    for (const key of ['replaced', 'deleted', 'kept']) write(cutOff, key, 'early');
+    for (const lifetime of LIFETIMES) tableOf(cutOff, lifetime).delete('deleted');
+    assert.equal(network.standing, 'joining');
+    await world.sleep(10);
+    write(one, 'kept', 'later');
+    world.heal();
+    await joined;
+    await world.sleep(10_000);
+    for (const lifetime of LIFETIMES) {
+      shop.assertAllHave(lifetime, 'replaced', 'early');
+      shop.assertAllHave(lifetime, 'deleted', undefined);
+      shop.assertAllHave(lifetime, 'kept', 'later');
+    }
+    assert.ok(shop.warnings.includes('WARN_BLIND_OVERWRITE'));
+  });
+});
+
 slow('an upgrade keeps the order of 2.0, and then orders bursts', needs(LAST_RELEASE), async () => {
   await withShop([LAST_RELEASE], async (shop) => {
     const [old, lastOld] = [await shop.start(LAST_RELEASE), await shop.start(LAST_RELEASE)];
