@@ -59,6 +59,6 @@ export class TableClock extends LamportClock {
   override witness(time: number): void {
     const wasInMilliseconds = !this.countsMicroseconds;
     super.witness(time);
-    if (wasInMilliseconds && this.countsMicroseconds) this.onMicroseconds?.();
+    if (wasInMilliseconds && isInMicroseconds(this.time)) this.onMicroseconds?.();
   }
 }
