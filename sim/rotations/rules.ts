@@ -227,6 +227,7 @@ class Run {
       runtime: { ...runtime, clock },
     };
     const node = await this.#cluster.spawn(options);
+    this.#tap.spyOn(node.runtime);
     const isJoined = await this.#joins(node);
     await this.#stop(node);
     return isJoined;

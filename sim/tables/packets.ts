@@ -95,7 +95,7 @@ export class PacketReader {
 }
 
 /** A codec used only for decoding. */
-export function readingWire({ wire, keys = [], label = '' }: PacketReaderOptions): Wire {
+function readingWire({ wire, keys = [], label = '' }: PacketReaderOptions): Wire {
   return createWire(wire, {
     keyring: new Keyring(keys, wireKeyLengths(wire), null),
     label: new TextEncoder().encode(label),

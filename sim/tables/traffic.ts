@@ -1,39 +1,29 @@
-import type { Wire } from '../../src/codec/index.ts';
-import { MESSAGE_TYPE } from '../../src/codec/index.ts';
-import type { StreamConnection, Transport } from '../../src/runtime/index.ts';
+import type { Transport } from '../../src/runtime/index.ts';
 import type { PacketKind, PacketReaderOptions } from './packets.ts';
-import { emptyKinds, PACKET_KINDS, PacketReader, readingWire } from './packets.ts';
+import { emptyKinds, PACKET_KINDS, PacketReader } from './packets.ts';
 
 /**
- * Counts traffic by purpose. Each packet is decoded. A stream is classified by its first message, and both directions
+ * Counts traffic by purpose. Each packet is decoded. Both directions of a stream
  * are counted at the dialler. The counts exclude UDP and TCP headers.
  */
-
-/** Purposes of streams. */
-export const STREAM_KINDS = ['exchange', 'tables', 'probe'] as const;
-
-/** `exchange`: push/pull of members. `tables`: bulk syncs, and events too large for packets. */
-export type StreamKind = (typeof STREAM_KINDS)[number];
 
 /** Sums since the start or the last {@link TrafficMeter.reset}. */
 export interface Traffic {
   readonly packetBytes: Readonly<Record<PacketKind, number>>;
   /** Packets by what most of their bytes are for. */
   readonly packets: Readonly<Record<PacketKind, number>>;
-  readonly streamBytes: Readonly<Record<StreamKind, number>>;
+  readonly streamBytes: number;
 }
 
 /** Counts the traffic of a cluster. */
 export class TrafficMeter {
   readonly #reader: PacketReader;
-  readonly #wire: Wire;
   #packetBytes = emptyKinds();
   #packets = emptyKinds();
-  #streamBytes = emptyStreams();
+  #streamBytes = 0;
 
   constructor(options: PacketReaderOptions) {
     this.#reader = new PacketReader(options);
-    this.#wire = readingWire(options);
   }
 
   /** A packet was sent. */
@@ -57,13 +47,10 @@ export class TrafficMeter {
         transport.sendPacket(to, bytes, done);
       },
       dial: (to, handlers) => {
-        const stream = new MeteredStream(this.#wire, (kind, bytes) => {
-          this.#streamBytes[kind] += bytes;
-        });
         const connection = transport.dial(to, {
           ...handlers,
           onData: (bytes) => {
-            stream.answered(bytes);
+            this.#streamBytes += bytes.length;
             handlers.onData(bytes);
           },
           onDrain: () => handlers.onDrain?.(),
@@ -72,7 +59,15 @@ export class TrafficMeter {
             handlers.onClose(error);
           },
         });
-        return stream.metered(connection);
+        return {
+          remote: connection.remote,
+          write: (bytes) => {
+            this.#streamBytes += bytes.length;
+            return connection.write(bytes);
+          },
+          end: () => connection.end(),
+          destroy: () => connection.destroy(),
+        };
       },
       interfaceAddresses: () => transport.interfaceAddresses(),
       isSimulated: transport.isSimulated === true,
@@ -86,7 +81,7 @@ export class TrafficMeter {
   reset(): void {
     this.#packetBytes = emptyKinds();
     this.#packets = emptyKinds();
-    this.#streamBytes = emptyStreams();
+    this.#streamBytes = 0;
   }
 
   /** Returns a copy of the counts. */
@@ -94,64 +89,7 @@ export class TrafficMeter {
     return {
       packetBytes: { ...this.#packetBytes },
       packets: { ...this.#packets },
-      streamBytes: { ...this.#streamBytes },
+      streamBytes: this.#streamBytes,
     };
   }
-}
-
-type Counted = (kind: StreamKind, bytes: number) => void;
-
-/** One dialled stream; its kind is known from the first plaintext on. */
-class MeteredStream {
-  readonly #opener;
-  readonly #counted: Counted;
-  #kind: StreamKind | null = null;
-  #waitingBytes = 0;
-
-  constructor(wire: Wire, counted: Counted) {
-    this.#opener = wire.streams.accept().request;
-    this.#counted = counted;
-  }
-
-  metered(connection: StreamConnection): StreamConnection {
-    return {
-      get remote() {
-        return connection.remote;
-      },
-      write: (bytes) => {
-        this.#written(bytes);
-        return connection.write(bytes);
-      },
-      end: () => {
-        connection.end();
-      },
-      destroy: () => {
-        connection.destroy();
-      },
-    };
-  }
-
-  answered(bytes: Uint8Array): void {
-    if (this.#kind !== null) this.#counted(this.#kind, bytes.length);
-  }
-
-  #written(bytes: Uint8Array): void {
-    this.#waitingBytes += bytes.length;
-    if (this.#kind !== null) this.#counted(this.#kind, bytes.length);
-    else {
-      const first = this.#opener.push(bytes)[0]?.[0];
-      if (first === undefined) return;
-      this.#kind = kindOf(first);
-      this.#counted(this.#kind, this.#waitingBytes);
-    }
-  }
-}
-
-function kindOf(type: number): StreamKind {
-  if (type === MESSAGE_TYPE.pushPull) return 'exchange';
-  return type === MESSAGE_TYPE.user ? 'tables' : 'probe';
-}
-
-function emptyStreams(): Record<StreamKind, number> {
-  return { exchange: 0, tables: 0, probe: 0 };
 }

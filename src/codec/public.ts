@@ -77,7 +77,7 @@ export {
 export { SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
 export { PacketCodec } from './protobuf-wire/packet.ts';
 /** @internal */
-export { StreamCodec } from './protobuf-wire/stream.ts';
+export { StreamCodec } from './v2/stream.ts';
 export { hasStreamEnded } from './framing/stream-messages.ts';
 export {
   createStreamReader,

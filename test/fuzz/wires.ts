@@ -1,5 +1,10 @@
-import type { EntropySource, Wire, WireName } from '../../src/codec/index.ts';
-import { createWire, Keyring, wireKeyLengths } from '../../src/codec/index.ts';
+import type {
+  StreamEnvelopeOptions,
+  EntropySource,
+  Wire,
+  WireName,
+} from '../../src/codec/index.ts';
+import { createWire, Keyring, NoiseStreams, wireKeyLengths } from '../../src/codec/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { seededEntropy } from '../../src/simulator/index.ts';
 import { utf8 } from './samples.ts';
@@ -17,14 +22,24 @@ export interface WireSide {
 
 /** Creates a node's codec with deterministic entropy. */
 export function wireOf(side: WireSide = {}): Wire {
+  return createWire(side.wire ?? 'protobuf', envelopeOf(side));
+}
+
+/** The streams of one side, with the same ephemeral key in each. */
+export function noiseOf(side: WireSide = {}): NoiseStreams {
+  const entropy = { fill: (target: Uint8Array) => void target.fill(5) };
+  return new NoiseStreams(envelopeOf({ ...side, entropy }), entropy);
+}
+
+function envelopeOf(side: WireSide): StreamEnvelopeOptions {
   const { wire = 'protobuf', label = '', keys = [], compression = true } = side;
   const bytes = keys.map((key) => new Uint8Array(32).fill(key));
-  return createWire(wire, {
+  return {
     keyring: new Keyring(bytes, wireKeyLengths(wire)),
     label: utf8(label),
     entropy: side.entropy ?? seededEntropy(new SeededRandom(11)),
     verifyIncoming: true,
     verifyOutgoing: true,
     compression,
-  });
+  };
 }

@@ -15,6 +15,7 @@ import type {
   Wire,
   WriteAck,
 } from '../../src/codec/index.ts';
+import { longLivedKeys, V2RecordOpener, V2RecordSealer } from '../../src/codec/v2/records.ts';
 import {
   compoundParts,
   compressLzw,
@@ -45,19 +46,20 @@ import {
   joinNetworkPushPull,
   keyFingerprint,
   Keyring,
+  equalBytes,
   KeyMessageCodec,
+  KeyStreamCodec,
+  NoiseStreams,
   laneId,
   LinkRecordWriter,
-  longLivedKeys,
   parseLaneKey,
   readPushPull,
-  RecordOpener,
-  RecordSealer,
   ringKeyOf,
   splitCompound,
   wrapGossip,
 } from '../../src/codec/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
+import { withKeyIds } from '../../src/cluster/key-state/key-ids.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
 import { encodeCapabilities } from '../../src/networkdb/index.ts';
 import { decodeCapabilities } from '../../testkit/capabilities.ts';
@@ -283,12 +285,70 @@ const sealedRecords: WireKind<{
   readonly records: readonly Uint8Array[];
 }> = {
   write: ({ records, secrets }) => {
-    const sealer = new RecordSealer(longLivedKeys(...secrets).ofDialler);
+    const sealer = new V2RecordSealer(longLivedKeys(...secrets).ofDialler);
     return joined(records.map((record) => sealer.seal([record])));
   },
   read: (bytes, { secrets }) => {
-    const records = new RecordOpener(longLivedKeys(...secrets).ofDialler).push(bytes);
+    const records = new V2RecordOpener(longLivedKeys(...secrets).ofDialler).push(bytes);
     return { secrets, records: records.map((record) => new Uint8Array(record)) };
+  },
+};
+
+/** The random bytes of a sample, repeated. Each draw begins anew. */
+function repeating({ entropy }: Sealing): { fill(target: Uint8Array): void } {
+  return { fill: (target) => target.set(target.map((_, at) => entropy[at % entropy.length] ?? 1)) };
+}
+
+/** Both ends of a Noise stream, and what they have sent in its handshake. */
+function noiseEnds(value: Sealing) {
+  const entropy = repeating(value);
+  const keyring = new Keyring(value.keys, [32]);
+  const options = { keyring, label: value.label, entropy, compression: true };
+  const streams = new NoiseStreams(
+    { ...options, verifyIncoming: true, verifyOutgoing: true },
+    entropy,
+  );
+  const dialler = streams.dial(false, () => undefined);
+  const handshake = [dialler.hello];
+  const acceptor = streams.accept((reply) => handshake.push(reply));
+  acceptor.opener.push(dialler.hello);
+  dialler.opener.push(handshake[1] as Uint8Array);
+  return { dialler, acceptor, handshake: joined(handshake) };
+}
+
+/** Both messages of the handshake, and then the request. */
+const noiseStream: WireKind<StreamValue> = {
+  write: (value) => {
+    const { dialler, handshake } = noiseEnds(value);
+    return joined([handshake, sealAll(dialler.sealer, value.plaintext)]);
+  },
+  read: (bytes, value) => {
+    const { acceptor, handshake } = noiseEnds(value);
+    if (!equalBytes(bytes.subarray(0, handshake.length), handshake)) return null;
+    return { ...value, plaintext: openAll(acceptor.opener, bytes.subarray(handshake.length)) };
+  },
+};
+
+/** All that the dialler of a key stream sends. */
+const keyStream: WireKind<StreamValue> = {
+  write: (value) => {
+    const codec = new KeyStreamCodec(value.label, repeating(value));
+    const keys = value.keys.map(ringKeyOf);
+    const sent: Uint8Array[] = [];
+    const ignore = (): void => undefined;
+    const read = codec.dial(keys[0]!, value.plaintext, (bytes) => sent.push(bytes), ignore);
+    codec.accept(() => keys, read, ignore)(sent[0] as Uint8Array);
+    return joined(sent);
+  },
+  read: (bytes, value) => {
+    let plaintext: Uint8Array | undefined;
+    const codec = new KeyStreamCodec(value.label, repeating(value));
+    codec.accept(
+      () => value.keys.map(ringKeyOf),
+      () => undefined,
+      (it) => (plaintext = it),
+    )(bytes);
+    return { ...value, plaintext };
   },
 };
 
@@ -337,6 +397,11 @@ export const WIRE_KINDS = {
   capabilities,
   keyMessage,
   keyBody,
+  keyIds: { write: ({ body }) => withKeyIds(body), read: null } satisfies WireKind<{
+    readonly body: Uint8Array;
+  }>,
+  keyStream,
+  noiseStream,
   keyFingerprint: {
     write: ({ key }) => new TextEncoder().encode(keyFingerprint(key)),
     read: null,

@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
 import type { WireTime } from '../../src/codec/index.ts';
-import { GOSSIP_TYPE, KEY_BODY_BYTES, LANE, longLivedSecret } from '../../src/codec/index.ts';
+import { GOSSIP_TYPE, KEY_BODY_BYTES, LANE } from '../../src/codec/index.ts';
+import { longLivedSecret } from '../../src/codec/v2/records.ts';
 import {
   NETWORK_PUSH_PULL,
   PACKET_MESSAGES,
@@ -109,7 +110,7 @@ export function presentEntries(): GoldenEntry[] {
   const body = new Uint8Array(KEY_BODY_BYTES).fill(7);
   for (const sealing of sealings().slice(2)) add('keyMessage', { ...sealing, body });
   const sent = { bytes: new Uint8Array(32).fill(1), fingerprint: '0ff96748' };
-  add('keyBody', {
+  const withKeys = add('keyBody', {
     kind: 'step',
     token: 7,
     state: { ...state, isRevoking: true, isGiven: true },
@@ -127,6 +128,9 @@ export function presentEntries(): GoldenEntry[] {
       narrow: [],
     },
   });
+  add('keyIds', { body: withKeys });
+  for (const sealing of sealings()) add('noiseStream', { ...sealing, plaintext: plaintexts[0] });
+  for (const sealing of sealings().slice(2)) add('keyStream', { ...sealing, plaintext: withKeys });
   add('keyFingerprint', { key: new Uint8Array(32).fill(1) });
   addExtensions(add);
   addLinks(add);

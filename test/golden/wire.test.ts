@@ -51,13 +51,13 @@ test('the golden file covers every value kind and every packet and stream messag
       .map(({ hex }) => Number.parseInt(hex.slice(0, 2), 16)),
   );
   // The remaining types are envelopes or belong to the other wire.
-  const { compress, sealed, checksum, framed, label, ...messages } = MESSAGE_TYPE;
+  const { compress, sealed, checksum, framed, label, noise, ...messages } = MESSAGE_TYPE;
   assert.deepEqual(firstBytes, new Set<number>(Object.values(messages)));
   const begins = (kind: RegExp, ...bytes: number[]): boolean =>
     entries.some((e) => kind.test(e.kind) && e.hex.startsWith(toHex(Uint8Array.from(bytes))));
   assert.ok(begins(/^packet$/, checksum) && begins(/^packet$/, label) && begins(/^packet$/, 0xe2));
   assert.ok(begins(/^stream/, framed) && begins(/^stream/, sealed) && begins(/^stream/, label));
-  assert.ok(!begins(/^packet$/, compress));
+  assert.ok(begins(/^noiseStream$/, noise) && !begins(/^packet$/, compress));
 });
 
 test('a changed byte in a golden file is detected', () => {

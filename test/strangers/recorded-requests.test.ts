@@ -1,4 +1,4 @@
-// An eavesdropper records an 81-byte stream request that makes a member send its whole table.
+// An eavesdropper records a small stream request that makes a member send its whole table.
 // Replaying it, immediately or later, must have no effect.
 import assert from 'node:assert/strict';
 
@@ -32,10 +32,12 @@ async function playBack(
   const sentBytes = (): number => owner.db.stats().tables.counters['tables.sync.bytes'] ?? 0;
   assert.ok(sentBytes() > 200_000);
   const recorded = requests().filter(({ to }) => to.host === owner.host);
-  assert.ok(recorded.some((request) => request.bytes.length < 200));
+  assert.ok(recorded.some((request) => request.bytes.length < 250));
   const outsider = await RawPeer.start(cluster, { host: '10.9.0.1' });
+  // After a Noise handshake, a recorded request has the keys of another stream.
+  const code = wire === 'protobuf' ? 'ERR_KEY_MISMATCH' : 'ERR_REPLAYED';
   const refused = (): number =>
-    owner.db.stats().membership.counters['streams.rejected.ERR_REPLAYED'] ?? 0;
+    owner.db.stats().membership.counters[`streams.rejected.${code}`] ?? 0;
   for (const waitMs of waitsMs) {
     cluster.runFor(waitMs);
     const before = { sent: sentBytes(), refused: refused() };

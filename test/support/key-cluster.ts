@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 
 import type { RingKey } from '../../src/codec/index.ts';
-import { isKeyMessage, KeyMessageCodec, NO_BYTES, ringKeyOf } from '../../src/codec/index.ts';
+import { isKeyMessage, isKeyStream } from '../../src/codec/index.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
-import { decodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
 import { silentLogger } from '../../src/runtime/index.ts';
 import type { MemoryFiles } from '../../src/simulator/index.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
+import { Wiretap } from '../../testkit/peers/wiretap.ts';
 import { NEW, OLD, R1, R2 } from './key-events.ts';
 
 export const KEY_FILE = '/etc/keys';
@@ -32,8 +32,7 @@ export interface KeyNodeOptions {
 export interface KeyDatagram {
   readonly from: string;
   readonly to: string;
-  /** Null for a body in another format. */
-  readonly kind: KeyMessage['kind'] | null;
+  readonly kind: KeyMessage['kind'];
 }
 
 /** A cluster in virtual time that records its key datagrams, and can lose them while all other traffic arrives. */
@@ -43,21 +42,25 @@ export class KeyCluster extends MemberCluster {
   /** What every member believes of its peers. */
   canRotate = true;
   #sent: KeyDatagram[] = [];
-  readonly #codec = new KeyMessageCodec({ label: NO_BYTES, entropy: { fill: () => undefined } });
-  readonly #keys = new Map([OLD, NEW, R1, R2].map((key) => [key.fingerprint, key]));
+  /** The latest datagram, and when it was sent. */
+  #latest: (KeyDatagram & { readonly at: number }) | undefined;
+  readonly #tap = new Wiretap();
 
   constructor() {
     super({ tellsStalls: true });
+    for (const { bytes } of [OLD, NEW, R1, R2]) this.#tap.learn(bytes);
     this.network.dropPacket = (from, to, bytes) => {
       if (!isKeyMessage(bytes)) return false;
       const datagram = { from: from.host, to: to.host, kind: this.#kindOf(bytes) };
       this.#sent.push(datagram);
+      this.#latest = { ...datagram, at: this.clock.now() };
       return this.loses(datagram);
     };
   }
 
   override async spawn(...args: Parameters<MemberCluster['spawn']>): Promise<MemberNode> {
     const node = await super.spawn(...args);
+    this.#tap.spyOn(node.runtime);
     this.#loseOnStreams(node);
     return node;
   }
@@ -100,29 +103,30 @@ export class KeyCluster extends MemberCluster {
     this.#sent = [];
   }
 
-  /** Applies `loses` to the member's streams too. One that loses its datagram, or would lose the answer, carries nothing. */
+  /**
+   * Applies `loses` to the streams that repeat an ask or a step, each of which follows its packet at once. One that loses
+   * its message, or would lose the answer, carries nothing.
+   */
   #loseOnStreams({ host, runtime: { transport } }: MemberNode): void {
     const dial = transport.dial.bind(transport);
     transport.dial = (to, handlers) => {
       const connection = dial(to, handlers);
       const write = connection.write.bind(connection);
+      const sent = this.#latest;
+      const isRepeat = sent?.at === this.clock.now() && sent.from === host && sent.to === to.host;
       const isLost = (bytes: Uint8Array): boolean =>
-        isKeyMessage(bytes) &&
-        (this.loses({ from: host, to: to.host, kind: this.#kindOf(bytes) }) ||
-          this.loses({ from: to.host, to: host, kind: 'answer' }));
+        isRepeat &&
+        isKeyStream(bytes) &&
+        (this.loses(sent) || this.loses({ from: to.host, to: host, kind: 'answer' }));
       connection.write = (bytes) => isLost(bytes) || write(bytes);
       return connection;
     };
   }
 
   #kindOf(datagram: Uint8Array): KeyDatagram['kind'] {
-    const opened = this.#codec.open(datagram, [...this.#keys.values()]);
-    assert.ok(opened !== null, 'a key datagram is sealed with a key that the test does not know');
-    const message = decodeKeyBody(opened.body, [32]);
-    for (const key of [message?.primary, message?.other]) {
-      if (key?.bytes) this.#keys.set(key.fingerprint, ringKeyOf(key.bytes));
-    }
-    return message?.kind ?? null;
+    const message = this.#tap.hear(datagram);
+    assert.ok(message !== null, 'a key datagram is sealed with a key that the test does not know');
+    return message.kind;
   }
 }
 

@@ -3,15 +3,20 @@ import type {
   PacketMessage,
   PushPullMessage,
   PushPullNode,
+  StreamEnd,
   StreamMessage,
+  StreamSealer,
   Wire,
   WireName,
 } from '../../src/codec/index.ts';
 import {
+  acceptV2,
   createWire,
+  dialV2,
   encodeCompound,
   Keyring,
   MESSAGE_TYPE,
+  NoiseStreams,
   splitCompound,
 } from '../../src/codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../src/runtime/index.ts';
@@ -49,24 +54,30 @@ export class RawPeer {
   /** Every whole request that came over a stream. */
   readonly requests: StreamMessage[] = [];
   readonly wire: Wire;
+  /** Null on the memberlist wire. */
+  readonly noise: NoiseStreams | null;
   readonly transport: MemoryTransport;
   /** Called for every message after it is recorded. */
   onMessage: ((message: PacketMessage, from: Address) => void) | null = null;
   /** Gives the reply to a request over a stream; null ends it without one, `hang` leaves it open. */
   onRequest: ((request: StreamMessage) => StreamMessage | null | 'hang') | null = null;
 
+  readonly #entropy = seededEntropy(new SeededRandom(77));
+
   private constructor(cluster: RawNetwork, options: RawPeerOptions) {
     this.name = options.name ?? 'raw';
     this.address = { host: options.host, port: 7946 };
     this.transport = cluster.network.transport({ host: options.host });
-    this.wire = createWire(options.wire ?? 'protobuf', {
+    const envelope = {
       keyring: new Keyring(options.keys ?? [], [32]),
       label: new TextEncoder().encode(options.label ?? ''),
-      entropy: seededEntropy(new SeededRandom(77)),
+      entropy: this.#entropy,
       verifyIncoming: true,
       verifyOutgoing: true,
       compression: true,
-    });
+    };
+    this.wire = createWire(options.wire ?? 'protobuf', envelope);
+    this.noise = options.wire === 'memberlist' ? null : new NoiseStreams(envelope, this.#entropy);
   }
 
   /** Starts to listen on port 7946. */
@@ -150,44 +161,65 @@ export class RawPeer {
     to: { readonly host: string },
     message: StreamMessage,
   ): Promise<StreamMessage | null> {
-    const { request, reply } = this.wire.streams.initiate();
-    const chunks = [...this.wire.encodeStreamMessage(message)].flatMap((piece) =>
-      request.push(piece),
-    );
     const reader = this.wire.createStreamReader();
     return new Promise((resolve, reject) => {
-      const connection = this.transport.dial(
-        { host: to.host, port: 7946 },
-        {
-          onData: (bytes) => {
-            try {
-              for (const piece of reply.push(bytes)) reader.push(piece);
-            } catch (error) {
-              reject(error instanceof Error ? error : new Error(String(error)));
-            }
-            if (reader.message === null || !reply.isComplete) return;
-            resolve(reader.message);
-            connection.destroy();
-          },
-          onEnd: () => connection.end(),
-          onClose: () => resolve(reader.message),
+      const onPiece = (piece: Uint8Array): void => reader.push(piece);
+      const connection = this.dial(to, message, {
+        onPiece,
+        onError: reject,
+        onWhole: () => {
+          resolve(reader.message);
+          connection.destroy();
         },
-      );
-      for (const chunk of [...chunks, ...request.finish()]) connection.write(chunk);
+        onClose: () => resolve(reader.message),
+      });
     });
   }
 
   /** Dials and sends one request, and reads no reply. */
   tell(to: { readonly host: string }, message: StreamMessage): void {
-    const { request } = this.wire.streams.initiate();
-    const pieces = [...this.wire.encodeStreamMessage(message)];
-    const chunks = [...pieces.flatMap((piece) => request.push(piece)), ...request.finish()];
-    const ignore = (): void => undefined;
+    this.dial(to, message);
+  }
+
+  /**
+   * Dials, and sends a request once the handshake allows.
+   *
+   * @param request - a message, or a function that writes by itself
+   */
+  dial(
+    to: { readonly host: string },
+    request: StreamMessage | ((sealer: StreamSealer, connection: StreamConnection) => void),
+    events: {
+      onPiece?(plaintext: Uint8Array): void;
+      onWhole?(): void;
+      onError?(error: Error): void;
+      onClose?(): void;
+    } = {},
+  ): StreamConnection {
+    const send = (): void => {
+      if (typeof request === 'function') request(end.sealer, connection);
+      else this.#write(connection, end, request);
+    };
+    const noise = this.noise?.dial(false, send);
+    const end = noise ?? dialV2(this.wire.streams, this.#entropy, false);
     const connection = this.transport.dial(
       { host: to.host, port: 7946 },
-      { onData: ignore, onEnd: () => connection.end(), onClose: ignore },
+      {
+        onData: (bytes) => {
+          try {
+            for (const piece of end.opener.push(bytes)) events.onPiece?.(piece);
+          } catch (error) {
+            events.onError?.(error as Error);
+          }
+          if (end.opener.isComplete) events.onWhole?.();
+        },
+        onEnd: () => connection.end(),
+        onClose: () => events.onClose?.(),
+      },
     );
-    for (const chunk of chunks) connection.write(chunk);
+    if (noise === undefined) send();
+    else connection.write(noise.hello);
+    return connection;
   }
 
   /** Sends raw bytes over a stream. Resolves with the reply bytes when it closes. */
@@ -213,6 +245,11 @@ export class RawPeer {
     });
   }
 
+  #write(connection: StreamConnection, { sealer }: StreamEnd, message: StreamMessage): void {
+    const chunks = [...this.wire.encodeStreamMessage(message)].flatMap((it) => sealer.push(it));
+    for (const chunk of [...chunks, ...sealer.finish()]) connection.write(chunk);
+  }
+
   #hear(message: Uint8Array, from: Address): void {
     if (message[0] === MESSAGE_TYPE.compound) {
       for (const part of splitCompound(message).parts) this.#hear(part, from);
@@ -226,7 +263,10 @@ export class RawPeer {
   }
 
   #accept(connection: StreamConnection): StreamHandlers {
-    const { request, reply } = this.wire.streams.accept();
+    const end =
+      this.noise?.accept((reply) => void connection.write(reply)) ??
+      acceptV2(this.wire.streams, this.#entropy);
+    const request = end.opener;
     const reader = this.wire.createStreamReader();
     let isServed = false;
     return {
@@ -237,11 +277,7 @@ export class RawPeer {
         this.requests.push(reader.message);
         const answer = this.onRequest?.(reader.message) ?? null;
         if (answer === 'hang') return;
-        if (answer !== null) {
-          const pieces = [...this.wire.encodeStreamMessage(answer)];
-          const chunks = pieces.flatMap((piece) => reply.push(piece));
-          for (const chunk of [...chunks, ...reply.finish()]) connection.write(chunk);
-        }
+        if (answer !== null) this.#write(connection, end, answer);
         connection.end();
       },
       onEnd: () => connection.end(),

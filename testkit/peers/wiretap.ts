@@ -1,14 +1,23 @@
+import { decodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
+import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
 import type { RingKey } from '../../src/codec/index.ts';
-import { isKeyMessage, KeyMessageCodec, NO_BYTES, ringKeyOf } from '../../src/codec/index.ts';
-import { decodeKeyBody, isKeyBody } from '../../src/cluster/key-state/key-body.ts';
+import {
+  AES_KEY_LENGTHS,
+  isKeyMessage,
+  keyId,
+  KeyMessageCodec,
+  NO_BYTES,
+  ringKeyOf,
+} from '../../src/codec/index.ts';
+import type { Entropy } from '../../src/runtime/index.ts';
 
-/** Opens every key datagram of a simulated network, and notices keys in them that must never be sent. */
+/** Opens the key datagrams of a simulated network, and notices keys in them that must never be sent. */
 export class Wiretap {
-  /** Fingerprints of the operator's keys that were sent under another key. */
+  /** Fingerprints of the operator's keys that a datagram held, or offered to fetch by their ids. */
   readonly leaked: Set<string> = new Set<string>();
   #opened = 0;
   readonly #codec = new KeyMessageCodec({ label: NO_BYTES, entropy: { fill: () => undefined } });
-  readonly #keys = new Map<string, RingKey>();
+  readonly #keys: RingKey[] = [];
   readonly #secret: RingKey[] = [];
 
   /** The number of datagrams that were read. */
@@ -18,24 +27,34 @@ export class Wiretap {
 
   /** Tells the tap of a key that an operator distributes. */
   watch(bytes: Uint8Array): void {
-    const key = ringKeyOf(bytes);
-    this.#secret.push(key);
-    this.#keys.set(key.fingerprint, key);
+    this.#secret.push(ringKeyOf(bytes));
+    this.learn(bytes);
   }
 
-  hear(datagram: Uint8Array): void {
-    const opened = isKeyMessage(datagram) && this.#codec.open(datagram, [...this.#keys.values()]);
-    if (opened === false || opened === null) return;
+  /** Tells the tap of a key that may be sent. */
+  learn(bytes: Uint8Array): void {
+    this.#keys.push(ringKeyOf(bytes));
+  }
+
+  /** Learns the random keys that a member makes, which no recording gives away. */
+  spyOn({ entropy }: { readonly entropy: Entropy }): void {
+    const fill = entropy.fill.bind(entropy);
+    entropy.fill = (bytes) => {
+      fill(bytes);
+      if (bytes.length === 32) this.learn(bytes);
+    };
+  }
+
+  /** @returns the message, in which ids may stand for keys; null if the tap cannot read it */
+  hear(datagram: Uint8Array): KeyMessage | null {
+    const opened = isKeyMessage(datagram) ? this.#codec.open(datagram, this.#keys) : null;
+    if (opened === null) return null;
     this.#opened += 1;
     const body = Buffer.from(opened.body);
-    for (const key of this.#secret) {
-      // Members of 0.2 are sent a key under that key itself.
-      const isOwnSeal = key === opened.key && !isKeyBody(body);
-      if (!isOwnSeal && body.includes(Buffer.from(key.bytes))) this.leaked.add(key.fingerprint);
+    for (const { bytes, fingerprint } of this.#secret) {
+      if ([bytes, keyId(bytes)].some((it) => body.includes(Buffer.from(it))))
+        this.leaked.add(fingerprint);
     }
-    const message = decodeKeyBody(body, [32]);
-    for (const key of [message?.primary, message?.other]) {
-      if (key?.bytes) this.#keys.set(key.fingerprint, ringKeyOf(key.bytes));
-    }
+    return decodeKeyBody(body, AES_KEY_LENGTHS);
   }
 }

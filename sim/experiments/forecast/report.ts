@@ -1,7 +1,6 @@
 import type { Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
 import { quantile } from '../../../testkit/report/statistics.ts';
 import { PACKET_KINDS } from '../../tables/packets.ts';
-import { STREAM_KINDS } from '../../tables/traffic.ts';
 import { configOf, sharedOptions } from './config.ts';
 import { hintsFor } from './hints.ts';
 import type { ForecastInput, ForecastOutcome } from './play.ts';
@@ -71,15 +70,7 @@ const ROWS: readonly {
     read: (f) => rate(f, ({ traffic: { packetBytes: b } }) => b.members + b.networks + b.other),
   },
   { what: 'UDP bytes/s for writes', read: (f) => rate(f, (o) => o.traffic.packetBytes.tables) },
-  {
-    what: 'TCP bytes/s per node',
-    read: (f) => rate(f, (o) => STREAM_KINDS.reduce((all, k) => all + o.traffic.streamBytes[k], 0)),
-  },
-  {
-    what: 'TCP bytes/s for member lists',
-    read: (f) => rate(f, (o) => o.traffic.streamBytes.exchange),
-  },
-  { what: 'TCP bytes/s for tables', read: (f) => rate(f, (o) => o.traffic.streamBytes.tables) },
+  { what: 'TCP bytes/s per node', read: (f) => rate(f, (o) => o.traffic.streamBytes) },
 ];
 
 function tableOfFigures(forecasts: readonly Forecast[]): readonly ReportTable[] {

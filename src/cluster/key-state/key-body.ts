@@ -30,7 +30,7 @@ import {
 
 /** Whether a body is in version 2 of the format. */
 export function isKeyBody(body: Uint8Array): boolean {
-  return body[0] === VERSION;
+  return body[0] === VERSION || body[0] === VERSION_WITH_IDS;
 }
 
 /** Encodes a message whose lists are within their limits. */
@@ -97,7 +97,7 @@ export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): Key
   const view = new DataView(body.buffer, body.byteOffset, body.length);
   const [kind, step] = [KEY_MESSAGE_KINDS[view.getUint8(1)], KEY_STEPS[view.getUint8(2)]];
   const [former = 0, revoked = 0, lineage = 0] = body.subarray(COUNTS_AT);
-  const has = (flag: number): boolean => (view.getUint8(3) & flag) !== 0;
+  const has = (flag: number): boolean => (view.getUint8(FLAGS_AT) & flag) !== 0;
   if (kind === undefined || step === undefined || !has(FLAG.hasInventory)) return null;
   if (former > MAX_SENT_KEYS || revoked > MAX_SENT_REVOCATIONS || lineage > MAX_LINEAGE)
     return null;
@@ -174,7 +174,10 @@ function offsets(first: number, bytes: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => first + i * bytes);
 }
 
-const VERSION = 0x82;
+export const VERSION = 0x82;
+/** Each key is replaced by its id (`key-ids.ts`). */
+export const VERSION_WITH_IDS = 0x83;
+export const FLAGS_AT = 3;
 const FLAG = {
   isByFile: 1,
   isRevoking: 2,
@@ -188,6 +191,11 @@ const NAMED_BYTES = 4 + KEY_BYTES;
 const COUNTS_AT = 26;
 const PAIR_AT = 29;
 const ADMITTING_AT = PAIR_AT + 2 * NAMED_BYTES;
+/** Where the length of each key stands, with the key after it. */
+export const KEY_PLACES: readonly number[] = [
+  ...offsets(PAIR_AT + 4, NAMED_BYTES, 2),
+  ...offsets(ADMITTING_AT, KEY_BYTES, MAX_SENT_KEYS),
+];
 const INVENTORY_NAMES = 8;
 const INVENTORY_AT = ADMITTING_AT + MAX_SENT_KEYS * KEY_BYTES;
 const NARROW_AT = INVENTORY_AT + INVENTORY_NAMES * 4;

@@ -193,6 +193,6 @@ function compareText(a: string, b: string): number {
 }
 
 /** Whether a message answers a request for the current key, and not a step of a rotation. */
-export function answersRequest({ kind, token }: KeyMessage): boolean {
+export function answersRequest({ kind, token }: Pick<KeyMessage, 'kind' | 'token'>): boolean {
   return kind === 'answer' && token >= FIRST_REQUEST_TOKEN;
 }

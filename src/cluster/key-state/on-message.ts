@@ -10,7 +10,6 @@ import {
 } from './key-message.ts';
 import type { KeyState, Moment } from './state.ts';
 import {
-  admittingKeys,
   targetKey,
   decryptingKeys,
   includesKey,
@@ -24,6 +23,7 @@ import {
 } from './state.ts';
 import { addFetchedToRing, addToRing, allowSending, setRing, settle } from './moves.ts';
 import { hurry, outbid } from './on-rotation.ts';
+import { answersUnder } from './outgoing.ts';
 
 /*
  * What a key message may do depends on the key that encrypted it, which is called its seal. `key-table.ts` defines
@@ -91,8 +91,7 @@ export function onMessage(before: KeyState, heard: Heard, moment: Moment): Resul
   const { message, seal } = heard;
   const { kind } = message;
   const isCurrent = isCurrentSeal(before, heard);
-  const admits = targetKey(before) === undefined && includesKey(admittingKeys(before), seal);
-  if (!isCurrent && !admits) return { keys: before };
+  if (!answersUnder(before, seal)) return { keys: before };
   if (kind === 'ask') return onRequest(before, heard, moment);
 
   let result: Result = { keys: before };

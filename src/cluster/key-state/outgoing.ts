@@ -83,6 +83,11 @@ export function openingKeys(keys: KeyState): readonly RingKey[] {
   return target === undefined ? requestSeals(keys) : [target, ...usableKeys(keys)];
 }
 
+/** Whether a key admits: a request or step under it gets an answer (`on-message.ts`). */
+export function answersUnder(keys: KeyState, seal: RingKey): boolean {
+  return includesKey(targetKey(keys) === undefined ? usableKeys(keys) : keys.ring, seal);
+}
+
 /** The keys under which we ask a peer for the current key. */
 export function requestSeals(keys: KeyState): readonly RingKey[] {
   const target = targetKey(keys);

@@ -1,10 +1,11 @@
+import type { RingKey } from '../../codec/index.ts';
 import { ringKeyOf } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, Ticker } from '../../runtime/index.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
-import { answersRequest } from '../key-state/key-message.ts';
+import { answersRequest, compareRotations } from '../key-state/key-message.ts';
 import { admittingKeys, targetKey, isRevoked, namesOf, operatorKeys } from '../key-state/state.ts';
-import { newsSeals } from '../key-state/outgoing.ts';
+import { answersUnder, newsSeals } from '../key-state/outgoing.ts';
 import type { MemberRecord, Uses } from '../../memberlist/index.ts';
 import type { ForeignTrafficContext } from './foreign-traffic.ts';
 import { ForeignTraffic } from './foreign-traffic.ts';
@@ -13,7 +14,7 @@ import type { SavedKeys } from './key-file.ts';
 import { KeyFile } from './key-file.ts';
 import { keyLog } from './key-log.ts';
 import { shownKeyPath } from './key-path.ts';
-import type { Envelope } from './key-transport.ts';
+import type { Envelope, Subject } from './key-transport.ts';
 import { KeyTransport } from './key-transport.ts';
 import { keyRenewal } from './key-renewal.ts';
 import { KeyRequests } from './key-requests.ts';
@@ -23,7 +24,9 @@ import { KeySurvey } from './key-survey.ts';
 import { RotationCoordinator } from './rotation-coordinator.ts';
 import { KeyStore } from './key-store.ts';
 
-type Context = Uses<'counters' | 'datedNonces' | 'delegates' | 'events' | 'keyring' | 'replays'> &
+type Context = Uses<
+  'counters' | 'datedNonces' | 'delegates' | 'events' | 'keyring' | 'release2' | 'replays'
+> &
   ForeignTrafficContext &
   SurveyContext;
 
@@ -37,7 +40,7 @@ export interface KeysContext {
  * `key-table.ts`. This folder adds the timers, the sockets and the file:
  *
  * ```
- *   datagram ─▶ transport ─▶ #hear()  ─▶ key-store ─▶ nextKeys()
+ *    message ─▶ transport ─▶ #hear()  ─▶ key-store ─▶ nextKeys()
  *                ▲                        ▲    ▲
  *                ├──── coordinator ───────┤    ├── key-file
  *                ├──── survey ────────────┘    └── keyring-api
@@ -80,9 +83,11 @@ export class KeyManager {
       onNews: () => this.#tellSome(TELLERS),
       onOlder: () => this.file?.saveAge(),
     });
-    this.transport = new KeyTransport(context, this.store, (datagram, from) =>
-      this.receive(datagram, from),
-    );
+    this.transport = new KeyTransport(context, this.store, {
+      hear: (...heard) => this.#hear(...heard),
+      wants: (message) => this.#wants(message),
+      repeats: (subject, seal) => this.#repeats(subject, seal),
+    });
     this.coordinator = new RotationCoordinator(context, this.store, this.transport);
     this.requests = new KeyRequests(context, this.store, this.transport, (request) => {
       context.absent.refusedBy(request.to);
@@ -118,6 +123,7 @@ export class KeyManager {
     this.coordinator.stop();
     this.requests.stop();
     this.survey.stop();
+    this.transport.stop();
     this.#schedule?.stop();
     this.#telling?.stop();
     this.foreign.stop();
@@ -132,11 +138,21 @@ export class KeyManager {
     return { revokedInFile, validInFile: listed.filter((name) => !revokedInFile.includes(name)) };
   }
 
-  /** Handles a key datagram. @param carry - sends the answer back, if the datagram came over a stream */
-  receive(datagram: Uint8Array, from: Address, carry?: Envelope['carry']): void {
-    const opened = this.transport.open(datagram, from);
-    if (opened === null) return this.#context.counters.add('keys.dropped');
-    this.#hear(opened.message, { key: opened.key, carry }, from);
+  /** A late answer or `tell` often names a key that we have given up since, and says nothing new. */
+  #wants(message: KeyMessage): boolean {
+    const { requests, store, survey } = this;
+    const { kind, state, token } = message;
+    if (answersRequest(message)) return requests.awaits(token) || survey.awaits(token);
+    const isLate = kind !== 'step' && compareRotations(state, store.keys.state) < 0;
+    return !requests.isCommand && !isLate;
+  }
+
+  /** A fetch gets what its key could ask for, and no message that we would not send now. */
+  #repeats(subject: Subject, seal: RingKey): boolean {
+    const { coordinator, store } = this;
+    if (subject.kind === 'ask' || !answersUnder(store.keys, seal)) return false;
+    if (subject.kind === 'tell') return !store.isRotating;
+    return subject.kind === 'step' || answersRequest(subject) || !coordinator.isSaving;
   }
 
   /** Applies a key message, and carries out the reaction that `key-state/on-message.ts` has decided on. */

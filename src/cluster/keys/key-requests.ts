@@ -1,12 +1,12 @@
-import type { Address, Entropy, Timer } from '../../runtime/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import type { Envelope, KeyTransport } from './key-transport.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
-import { FIRST_REQUEST_TOKEN } from '../key-state/key-message.ts';
 import { requestSeals } from '../key-state/outgoing.ts';
 import { asksKeysByStream } from '../../memberlist/index.ts';
 import type { KeyStore } from './key-store.ts';
+import { newToken } from './tokens.ts';
 
 type Context = Uses<'config' | 'counters' | 'ports'>;
 
@@ -22,6 +22,8 @@ export interface AskedPeer {
 interface KeyRequest extends AskedPeer {
   readonly waiting: ((isShared: boolean) => void)[];
   timer?: Timer;
+  /** Whether it waits only for a fetch, and so begins no other. */
+  isOverdue?: boolean;
   /** For each stream that carries the request, the function that ends it. */
   readonly streams: (() => void)[];
 }
@@ -64,6 +66,12 @@ export class KeyRequests {
     else this.#begin({ to, waiting, streams: [], answer: null, answeredUnder: new Set() });
   }
 
+  /** Whether the answer with this token is still worth fetching. */
+  awaits(token: number): boolean {
+    const request = this.#open.get(token);
+    return request !== undefined && request.isOverdue !== true;
+  }
+
   /** Notes an answer. @returns whether it belongs to a request that is open */
   answered(answer: KeyMessage, { key }: Envelope): boolean {
     const request = this.#open.get(answer.token);
@@ -94,6 +102,12 @@ export class KeyRequests {
     const asMember = asksKeysByStream(this.#context.config) ? MEMBER_STREAM_ATTEMPTS : [];
     const streamAttempts = this.isCommand ? COMMAND_STREAM_ATTEMPTS : asMember;
     const send = (attempts: number): void => {
+      // On a long path, the keys of an answer take longer than all attempts. The fetch has a limit of its own.
+      if (attempts === MAX_ATTEMPTS && this.#transport.isFetching(token)) {
+        request.isOverdue = true;
+        request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts));
+        return;
+      }
       if (attempts === MAX_ATTEMPTS) {
         this.#onFailed(request);
         return this.end(token, false);
@@ -112,18 +126,6 @@ export class KeyRequests {
 function cancel({ streams, timer }: KeyRequest): void {
   timer?.cancel();
   for (const end of streams) end();
-}
-
-/**
- * Returns an unused token for a request. It is random, so that an attacker cannot replay the answer to an earlier
- * request.
- */
-export function newToken(entropy: Entropy, taken: ReadonlyMap<number, unknown>): number {
-  const bytes = new Uint8Array(4);
-  entropy.fill(bytes);
-  let offset = new DataView(bytes.buffer).getUint32(0) % FIRST_REQUEST_TOKEN;
-  while (taken.has(FIRST_REQUEST_TOKEN + offset)) offset = (offset + 1) % FIRST_REQUEST_TOKEN;
-  return FIRST_REQUEST_TOKEN + offset;
 }
 
 /** Maximum concurrent requests. */

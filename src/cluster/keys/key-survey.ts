@@ -5,7 +5,7 @@ import type { MemberRecord, Uses } from '../../memberlist/index.ts';
 import { admittingKeys, isSameKey, isSendable, operatorKeys, without } from '../key-state/state.ts';
 import type { MajorityContext } from './majority.ts';
 import type { KeyTransport } from './key-transport.ts';
-import { newToken } from './key-requests.ts';
+import { newToken } from './tokens.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
 import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationCoordinator } from './rotation-coordinator.ts';
@@ -78,6 +78,10 @@ export class KeySurvey {
     this.#timer?.cancel();
     this.#timer = null;
     this.#search = null;
+  }
+
+  awaits(token: number): boolean {
+    return this.#search?.asked.has(token) === true;
   }
 
   /** Handles the answer to a request. */

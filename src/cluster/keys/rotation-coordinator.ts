@@ -391,7 +391,10 @@ export class RotationCoordinator {
   #sendState(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
     const now = this.#context.ports.clock.now();
     if (this.#round.length === 0) {
-      if (now - this.#sentAt < this.#scaled(ROUND_MS)) return;
+      // At the first step each member fetches the new key from us, and repeating the step would only slow that down.
+      const isFetched = this.#rounds === 1 && this.#store.keys.state.step === 'added';
+      const fetchesMs = isFetched ? Math.min(members.length * FETCH_MS, REQUESTED_MS / 2) : 0;
+      if (now - this.#sentAt < Math.max(this.#scaled(ROUND_MS), fetchesMs)) return;
       const isForAll = now - this.#sentToAllAt >= this.#scaled(FULL_ROUND_MS);
       this.#round = [...(isForAll ? members : late)];
       this.#rounds += 1;
@@ -562,6 +565,8 @@ const REQUESTED_MS = 600;
 const NEWS_MS = 1500;
 /** How long one call of `save` may hold up the rotations of others, or its member's stop. */
 export const SAVING_MS = 20_000;
+/** What serving one member's stream for the new key may take. */
+const FETCH_MS = 3;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
 const BATCH_MEMBERS = 64;
 const NEXT_BATCH_MS = 5;

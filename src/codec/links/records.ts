@@ -1,7 +1,7 @@
 import { writeVarint } from '../bytes/byte-writer.ts';
 import { decodeName } from '../bytes/cache.ts';
 import { FieldReader } from '../bytes/field-reader.ts';
-import { MAX_RECORD_BYTES } from '../ciphers/record-cipher.ts';
+import { MAX_RECORD_BYTES } from '../noise/records.ts';
 import { asCodecError, malformedError, requireWithin } from '../errors.ts';
 import type { LaneId } from './lanes.ts';
 import { MAX_LANE_BYTES } from './lanes.ts';

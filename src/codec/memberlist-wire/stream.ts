@@ -218,7 +218,8 @@ class GoStreamOpener extends BaseStreamOpener {
     yield* readStreamLabel(queue, hasLabel ? this.#label : null);
     yield* queue.need(1);
     const first = queue.byteAt(0);
-    if (first === MESSAGE_TYPE.framed) throw otherWireError('stream', 'protobuf');
+    if (first === MESSAGE_TYPE.framed || first === MESSAGE_TYPE.noise)
+      throw otherWireError('stream', 'protobuf');
     if (first === MESSAGE_TYPE.sealed) {
       yield* this.#unpack(yield* this.#decrypt(queue));
     } else if (this.#role !== 'hint' && refusesPlain(this.#options)) {

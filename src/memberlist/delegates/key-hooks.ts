@@ -1,13 +1,17 @@
 import type { ErrorMessage, PushPullMessage, Refusal } from '../../codec/index.ts';
-import type { Address, GossipError } from '../../runtime/index.ts';
+import type { Address, GossipError, StreamConnection } from '../../runtime/index.ts';
 
 /**
  * Where the transport calls on key management (`cluster/keys/`). SWIM itself only encrypts with the keyring that it is
  * given.
  */
 export interface KeyHooks {
-  /** Handles a key datagram. @param carry - sends the answer, if the datagram came over a stream */
-  receive(datagram: Uint8Array, from: Address, carry?: (answer: Uint8Array) => void): void;
+  readonly transport: {
+    /** Handles a key datagram. */
+    receive(datagram: Uint8Array, from: Address): void;
+    /** Returns the function that takes the bytes of a stream about keys. It calls `end` after its last write. */
+    accept(connection: StreamConnection, end: () => void): (bytes: Uint8Array) => void;
+  };
   /** Called when a peer has refused a request for its key, before the peer is asked for a newer one. */
   openLacking(error: GossipError): void;
   /** Adds what is known of the cause to such a refusal. */

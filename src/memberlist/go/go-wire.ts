@@ -63,6 +63,11 @@ export function sharesTime(config: Config): boolean {
   return !isGoWire(config);
 }
 
+/** Whether streams begin with a Noise handshake. Those that carry keys do on both wires. */
+export function speaksNoise(config: Config): boolean {
+  return !isGoWire(config);
+}
+
 /** Whether an unknown peer may be asked for its key over a stream. A Go node would log that stream as unencrypted. */
 export function asksKeysByStream(config: Config): boolean {
   return !isGoWire(config);

@@ -123,6 +123,12 @@ export class MessageStream {
     if (!this.#isStopped) this.#writing.resume();
   }
 
+  writeHandshake(connection: StreamConnection, bytes: Uint8Array): void {
+    if (this.#isStopped) return;
+    connection.write(bytes);
+    this.#context.counters.add('streams.sentBytes', bytes.length);
+  }
+
   stopReading(): void {
     this.#reading.stop();
     this.#arrived.length = 0;

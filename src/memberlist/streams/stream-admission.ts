@@ -12,7 +12,7 @@ export interface StreamAdmissionLimits {
 /**
  * Admission control for inbound streams.
  *
- * A peer proves that it has a key with its first frame (the first encrypted chunk of its stream). Near the stream
+ * A peer proves that it has a key with a fresh handshake, or else with its first frame. Near the stream
  * limit, the oldest stream without that proof is evicted. An outsider that holds streams open therefore evicts only its
  * own, and members can still connect.
  */

@@ -1,5 +1,11 @@
-import type { RefusalReason, StreamMessage } from '../../codec/index.ts';
-import { isKeyMessage, Refusal } from '../../codec/index.ts';
+import type {
+  AcceptedEnd,
+  ErrorMessage,
+  Records,
+  RefusalReason,
+  StreamMessage,
+} from '../../codec/index.ts';
+import { acceptEither, acceptV2, isKeyMessage, Refusal } from '../../codec/index.ts';
 import type {
   ErrorCode,
   GossipError,
@@ -9,15 +15,15 @@ import type {
 import { CodecError, CryptoError, isInternalError, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../member-context.ts';
 import type { KeysContext } from '../delegates/key-hooks.ts';
-import { keyDatagramReader } from './key-stream.ts';
 import { asksForTime } from '../replay-guard.ts';
+import { USE_NOISE } from '../v2/release-2-peers.ts';
 import { isRefusalNotice } from './cli-refusal-notice.ts';
 import { withoutPrefix } from './other-service-prefix.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
 type Context = Uses<
-  'config' | 'counters' | 'listening' | 'ports' | 'reachability' | 'replays' | 'wire'
+  'config' | 'counters' | 'listening' | 'noise' | 'ports' | 'reachability' | 'replays' | 'wire'
 > &
   KeysContext & {
     readonly journal: { excuse(host: string): void };
@@ -31,6 +37,8 @@ export interface ServedStream {
   readonly connection: StreamConnection;
   /** The cluster key that the request was encrypted with, or null. */
   readonly keyFingerprint: string | null;
+  /** For a `standing` request: the ciphers of the records that follow the reply. */
+  records(): Records;
   /** Keeps the stream open after the reply and passes its events to these handlers. The caller must limit such streams. */
   keepOpen(handlers: StreamHandlers): void;
 }
@@ -67,10 +75,19 @@ export class StreamServer {
       connection.destroy();
       return { onData: () => undefined, onClose: () => undefined };
     }
-    const { keyManager, config, counters, ports, reachability, replays, wire } = this.#context;
+    const { keyManager, config, counters, noise, ports, reachability, replays, wire } =
+      this.#context;
     counters.add('streams.accepted');
     ports.logger.debug({ ...connection.remote }, 'a stream was opened');
-    const codec = wire.streams.accept();
+    // Anybody can replay a first message. So only a fresh one proves the key, and any other must wait for its request.
+    const onHello = (reply: Uint8Array): void => {
+      const { nonce } = end.opener;
+      if (nonce !== null && replays.admits(nonce, connection.remote))
+        this.#admission.proved(connection);
+      stream.writeHandshake(connection, reply);
+    };
+    const withoutNoise = (): AcceptedEnd => acceptV2(wire.streams, ports.entropy);
+    const end = noise === null ? withoutNoise() : acceptEither(noise.accept(onHello), withoutNoise);
     const closers: (() => void)[] = [];
     let isOtherService = false;
     const release = (): void => {
@@ -82,7 +99,7 @@ export class StreamServer {
     const refuse = (error: GossipError): void => {
       const code = isInternalError(error) ? 'ERR_INTERNAL' : error.code;
       stream.stopReading();
-      const isRoutine = code === 'ERR_REPLAYED' && asksForTime(codec.request.nonce);
+      const isRoutine = code === 'ERR_REPLAYED' && asksForTime(end.opener.nonce);
       if (isOtherService) counters.add('streams.rejected.otherService');
       else if (code === 'ERR_INTERNAL') {
         counters.add('streams.rejected.ERR_INTERNAL');
@@ -91,15 +108,25 @@ export class StreamServer {
         counters.add(`streams.rejected.${code}`);
         keyManager.foreign.refused('streams', connection.remote, new Refusal(code, () => error));
       }
-      const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
-      for (const chunk of codec.refuse(reply)) connection.write(chunk);
+      sendRefusal({ type: 'error', reason: REASONS[code] ?? 'malformed', text: code });
+    };
+    const sendRefusal = (refusal: ErrorMessage): void => {
+      for (const chunk of end.refuse(refusal)) connection.write(chunk);
       connection.end();
     };
-    const serve = (request: StreamMessage): void => {
+    const serve = (message: StreamMessage): void => {
+      if (end.isDowngraded) return sendRefusal(USE_NOISE);
+      let request;
+      try {
+        request = end.incoming(message);
+      } catch (error) {
+        return refuse(error as GossipError);
+      }
       reachability.reached('streams');
       const reply = this.#handle(request, {
         connection,
-        keyFingerprint: codec.request.keyFingerprint,
+        keyFingerprint: end.opener.keyFingerprint,
+        records: () => end.records(),
         whenClosed: (run) => closers.push(run),
         keepOpen: (handlers) => {
           this.#admission.leave(connection);
@@ -107,7 +134,7 @@ export class StreamServer {
         },
       });
       if (reply === null) return connection.end();
-      stream.write(connection, codec.reply, reply, (error) => {
+      stream.write(connection, end.sealer, end.outgoing(reply), (error) => {
         if (error !== null) {
           counters.add('streams.replyFailed');
           ports.logger.error({ error }, 'a reply could not be written');
@@ -117,15 +144,16 @@ export class StreamServer {
     };
     let isNonceChecked = false;
     let readBytes = 0;
-    const stream = new MessageStream(this.#context, codec.request, config.limits.streamTimeoutMs, {
+    const stream = new MessageStream(this.#context, end.opener, config.limits.streamTimeoutMs, {
       onArrived: (totalBytes) => {
         if (this.#admission.hold(connection, totalBytes)) return;
         counters.add('streams.rejected.memory');
         refuse(new StateError('ERR_STREAM_LIMIT', 'inbound streams exceed the memory limit'));
       },
       onRead: (bytes) => {
-        const { nonce } = codec.request;
-        if (!isNonceChecked && nonce !== null && !replays.admits(nonce, connection.remote)) {
+        const { nonce } = end.opener;
+        const isReplayable = !isNonceChecked && !end.hasHandshake && nonce !== null;
+        if (isReplayable && !replays.admits(nonce, connection.remote)) {
           throw new CryptoError('ERR_REPLAYED', 'the request is a duplicate or is minutes old');
         }
         isNonceChecked = true;
@@ -147,21 +175,16 @@ export class StreamServer {
     this.#open.set(connection, release);
     const evicted = this.#admission.enter(connection);
     if (evicted !== null) this.#drop(evicted, 'crowded');
-    let readKeyDatagram: ((bytes: Uint8Array) => void) | null = null;
+    let readKeyStream: ((bytes: Uint8Array) => void) | null = null;
     const onData = (bytes: Uint8Array, hasPrefix: boolean): void => {
       isOtherService = hasPrefix;
       if (stream.receivedBytes === 0 && isKeyMessage(bytes)) {
-        readKeyDatagram ??= keyDatagramReader((datagram) => {
+        readKeyStream ??= keyManager.transport.accept(connection, () => {
           stream.stopReading();
-          keyManager.receive(
-            datagram,
-            connection.remote,
-            (answer) => void connection.write(answer),
-          );
           connection.end();
         });
       }
-      if (readKeyDatagram !== null) return readKeyDatagram(bytes);
+      if (readKeyStream !== null) return readKeyStream(bytes);
       if (stream.receivedBytes > 0 || !isRefusalNotice(bytes)) return stream.handlers.onData(bytes);
       stream.stopReading();
       keyManager.foreign.warnNow(connection.remote.host);

@@ -48,7 +48,8 @@ test('a member without a limiter delays a stop by a round trip, and no loss is r
       let leftAt = Infinity;
       former.db.node.beforeLeave(() => (leftAt = world.now));
       await former.db.stop();
-      assert.ok(leftAt - began < 50, `${leftAt - began} ms`);
+      // A link that is not open yet takes three round trips more.
+      assert.ok(leftAt - began < 60, `${leftAt - began} ms`);
       assert.deepEqual(losses, []);
     });
   }

@@ -137,8 +137,13 @@ test('a join fails if the seed stays busy, and abort or close stops the retries'
   const limits = { maxConcurrentPushPulls: 1, streamTimeoutMs: 60_000 };
   const seed = await cluster.spawn({ limits });
   const holder = await RawPeer.start(cluster, { host: '10.0.9.9' });
-  cluster.network.setBandwidth(seed.host, 1);
-  void holder.request(seed, holder.pushPull([])).catch(() => undefined);
+  // After the handshake the seed's uplink is so slow that its reply takes minutes.
+  holder.dial(seed, (sealer, connection) => {
+    cluster.network.setBandwidth(seed.host, 1);
+    const pieces = [...holder.wire.encodeStreamMessage(holder.pushPull([]))];
+    for (const chunk of [...pieces.flatMap((it) => sealer.push(it)), ...sealer.finish()])
+      connection.write(chunk);
+  });
   cluster.runFor(10);
   cluster.network.setBandwidth(seed.host, null);
   const [node, other] = [await cluster.spawn(), await cluster.spawn()];

@@ -37,7 +37,7 @@ test('every field of a key message arrives, also the age of a key that is over a
 });
 
 for (const [fault, at, value] of [
-  ['an unknown version', 0, 0x83],
+  ['an unknown version', 0, 0x84],
   ['an unknown kind', 1, 4],
   ['an unknown step', 2, 4],
   ['no inventory', 3, 14],

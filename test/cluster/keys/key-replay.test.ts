@@ -54,9 +54,9 @@ slow(
 
 // @shows beside-go-3
 slow(
-  'on the memberlist wire a recorded rotation is obeyed after all members have restarted',
+  'on the memberlist wire a recorded rotation brings no key after all members have restarted',
   async () => {
-    assert.notEqual(await ringAfterReplay('memberlist', 'packets'), keyFingerprint(KEY));
+    assert.equal(await ringAfterReplay('memberlist', 'packets'), keyFingerprint(KEY));
   },
 );
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { KEY_MESSAGE_BYTES } from '../../../src/codec/index.ts';
-import { keyDatagramReader } from '../../../src/memberlist/streams/key-stream.ts';
+import { keyDatagramReader } from '../../../src/cluster/keys/v2/datagram-streams.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { countOf, KeyCluster, ringOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
@@ -48,6 +48,9 @@ test('a member that missed a rotation fetches the key as soon as it cannot read 
   cluster.loses = () => true;
   const { fingerprint } = await cluster.settle(seed.member.rotateKey({ revoke: false }));
   cluster.loses = () => false;
+  // Only the stream for the key may pass, so that no refused push/pull leads to it.
+  cluster.network.heal();
+  cluster.network.dropDial = (from) => from === seed.host;
   seed.member.sendBestEffort(paused.member.localMember, Uint8Array.of(1));
   cluster.runFor(pausedAt + 10_100 - cluster.clock.now());
   assert.deepEqual(ringOf(paused), [fingerprint]);

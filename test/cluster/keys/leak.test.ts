@@ -57,6 +57,7 @@ async function play(
       seed: seed * 10 + place,
       files,
     });
+    tap.spyOn(runtime);
     const encryption = { keys: [LEAKED], keyFile: PATH };
     const db = await cluster.settle(
       Class.create({ nodeName: `n${place}`, bindAddress: host, encryption, runtime }),
@@ -76,6 +77,7 @@ async function play(
     for (let i = 0; i < seconds; i += 3) {
       outsider.db.join(pods.map(({ host }) => host)).catch(() => undefined);
       const key = new Uint8Array(32).fill(10 + (turns += 1));
+      tap.learn(key);
       const options = { key, revoke: turns % 3 === 0, timeoutMs: 2000 };
       if (seed > 1 && turns % (seed - 1) === 0)
         outsider.db.rotateKey(options).catch(() => undefined);

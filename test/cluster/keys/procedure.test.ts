@@ -149,6 +149,7 @@ class Service {
       rotateEveryMs: this.#rotateEveryMs,
     };
     const node = await this.cluster.spawn({ encryption }, { files });
+    this.tap.spyOn(node.runtime);
     node.member.on('fail', ({ name }) => {
       if (this.pods.some((pod) => pod.node.member.name === name)) this.failed.push(name);
     });

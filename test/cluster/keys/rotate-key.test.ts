@@ -134,7 +134,8 @@ slow('two concurrent rotations converge on one key', async () => {
 
 // @shows keys-2
 test('another member finishes a rotation if its initiator dies', async () => {
-  for (const afterMs of quickOr([10, 60], [2, 10, 30, 60, 120, 200])) {
+  // The members take three round trips to fetch the new key.
+  for (const afterMs of quickOr([10, 60], [8, 10, 30, 60, 120, 200])) {
     const cluster = new MemberCluster({ lossRate: 0.1, seed: afterMs });
     const nodes = await cluster.spawnJoined(5, SEALED);
     const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];

@@ -244,6 +244,7 @@ slow('keyring.status() puts each member into one list, also one that is cut off'
     const { db } = world.node('n1');
     for (const name of ['n1', 'n2']) world.node(name).db.keyring.add(NEW);
     await world.node('n5').stop();
+    await world.sleep(100);
     world.partition([['n4']]);
     for (const waitMs of [0, 30_000]) {
       await world.sleep(waitMs);

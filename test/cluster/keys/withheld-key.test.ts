@@ -33,8 +33,11 @@ slow(
     const ahead = await start(cluster, [NEW]);
     const behind = await start(cluster, [NEW, OLD], ahead);
     cluster.runFor(1000);
-    cluster.network.cut(behind.host, ahead.host, 'oneWay');
+    cluster.network.cut(behind.host, ahead.host, 'oneWay', 'packets');
     const rotated = ahead.member.rotateKey({ revoke: false });
+    // It fetches the new key, and is not heard again.
+    cluster.runFor(100);
+    cluster.network.cut(behind.host, ahead.host, 'oneWay');
     const isRotated = (): boolean => !keysOf(behind).includes(keyFingerprint(OLD));
     assert.ok(cluster.runUntil(isRotated, 30_000));
     const { fingerprint } = await cluster.settle(rotated);

@@ -10,51 +10,9 @@ import {
   LinkRecordWriter,
   MAX_LINK_FRAME_BYTES,
   parseLaneKey,
-  RecordOpener,
-  RecordSealer,
-  longLivedKeys,
-  longLivedSecret,
 } from '../../../src/codec/index.ts';
-import { slow } from '../../support/slow.ts';
 
-const secretOf = (byte: number): Uint8Array => longLivedSecret((bytes) => bytes.fill(byte));
-const KEY = longLivedKeys(secretOf(1), secretOf(2)).ofDialler;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
-
-slow(
-  'leaving out, repeating or swapping any record of a long stream is noticed at that record',
-  () => {
-    const sealer = new RecordSealer(KEY);
-    const sizes = [800, 800, 800, 800, 20, 900, 0, 1_500, 20];
-    const stream = Array.from({ length: 60 }, (_, i) =>
-      sealer.seal([new Uint8Array(sizes[i % 9]!)]),
-    );
-    for (let at = 0; at + 1 < stream.length; at += 1) {
-      const [record, next] = [stream[at]!, stream[at + 1]!];
-      const before = stream.slice(0, at);
-      const changes = [
-        { accepted: before, rest: [next] },
-        { accepted: [...before, record], rest: [record, next] },
-        { accepted: before, rest: [next, record] },
-      ];
-      for (const { accepted, rest } of changes) {
-        const opener = new RecordOpener(KEY);
-        assert.equal(opener.push(Buffer.concat(accepted)).length, accepted.length);
-        assert.throws(() => opener.push(rest[0]!), { code: 'ERR_KEY_MISMATCH' });
-      }
-    }
-  },
-);
-
-test('a secret ends with the mark without which a member of 1.9 takes another cipher', () => {
-  assert.equal(Buffer.from(secretOf(1).subarray(24)).toString(), 'records2');
-});
-
-test('a key is spent after its number of records', () => {
-  const sealer = new RecordSealer(KEY, 2);
-  const spent = [1, 2].map(() => sealer.seal([]).length > 0 && sealer.isSpent);
-  assert.deepEqual(spent, [false, true]);
-});
 
 test('greetings and records keep their bytes', () => {
   const continuing = { from: 'a', to: 'b', process: 2 ** 47, serial: 3, since: 2 };

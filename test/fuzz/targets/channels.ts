@@ -16,10 +16,11 @@ import {
   laneId,
   LinkRecordWriter,
   parseLaneKey,
-  RecordOpener,
-  RecordSealer,
   writeBatchHead,
 } from '../../../src/codec/index.ts';
+import { CipherState } from '../../../src/codec/noise/cipher-state.ts';
+import { RecordOpener, RecordSealer } from '../../../src/codec/noise/records.ts';
+import { V2RecordOpener, V2RecordSealer } from '../../../src/codec/v2/records.ts';
 import { decodeError, encodeError } from '../../../src/networkdb/messages/services/call-errors.ts';
 import { decodeValue } from '../../../src/networkdb/replica/values/codecs.ts';
 import { messages } from '../../../src/drivers/socket.io/message.ts';
@@ -117,12 +118,20 @@ export function channelTargets(): FuzzTarget[] {
       run: decodeHeaders,
     },
     {
-      name: 'records of a long-lived stream',
+      name: 'records of a stream',
       seeds: [1, 3].map((count) => {
-        const sealer = new RecordSealer(key);
+        const sealer = new RecordSealer(new CipherState(key));
         return joined(records.slice(0, count).map((record) => sealer.seal([record])));
       }),
-      run: (bytes) => new RecordOpener(key).push(bytes),
+      run: (bytes) => new RecordOpener(new CipherState(key)).push(bytes),
+    },
+    {
+      name: 'records of a long-lived stream of 2.0',
+      seeds: [1, 3].map((count) => {
+        const sealer = new V2RecordSealer(key);
+        return joined(records.slice(0, count).map((record) => sealer.seal([record])));
+      }),
+      run: (bytes) => new V2RecordOpener(key).push(bytes),
     },
     {
       name: 'message of a socket.io server',

@@ -4,15 +4,17 @@ import {
   createStreamReader,
   decompressLzw,
   encodeStreamMessage,
+  KeyStreamCodec,
   MAX_FRAME_BYTES,
   MESSAGE_TYPE,
+  ringKeyOf,
 } from '../../../src/codec/index.ts';
 import { compressBrotli, decompressBrotli } from '../../../src/codec/protobuf-wire/brotli.ts';
 import { CodecError } from '../../../src/runtime/index.ts';
 import { openAll } from '../../codec/support.ts';
 import { joined, STREAM_MESSAGES, utf8 } from '../samples.ts';
 import type { FuzzTarget, OutputBound } from '../target.ts';
-import { wireOf } from '../wires.ts';
+import { noiseOf, wireOf } from '../wires.ts';
 
 /**
  * Fuzzes stream frames, the messages in them, and both together. The chunk size depends on the input's length, so chunk
@@ -106,6 +108,61 @@ function brotliTargets(): FuzzTarget[] {
   ];
 }
 
+/** Targets for both directions of a Noise stream, and for a stream about keys. */
+function noiseTargets(): FuzzTarget[] {
+  const wire = wireOf();
+  const noise = noiseOf({ keys: [1], label: 'ring' });
+  const ignore = (): void => undefined;
+  const exchanges = plaintexts().map((plaintext) => {
+    const dialler = noise.dial(false, ignore);
+    let reply: Uint8Array = new Uint8Array(0);
+    const acceptor = noise.accept((bytes) => (reply = bytes));
+    acceptor.opener.push(dialler.hello);
+    dialler.opener.push(reply);
+    return {
+      request: joined([dialler.hello, sealAll(dialler.sealer, plaintext)]),
+      reply: joined([reply, sealAll(acceptor.sealer, plaintext)]),
+    };
+  });
+  const hint = joined(noise.accept(ignore).refuse({ type: 'error', reason: 'key', text: 'no' }));
+  const key = ringKeyOf(new Uint8Array(32).fill(1));
+  const keyStreams = new KeyStreamCodec(utf8('ring'), { fill: (target) => target.fill(5) });
+  const sent: Uint8Array[] = [];
+  const readReply = keyStreams.dial(key, utf8('fetch'), (bytes) => sent.push(bytes), ignore);
+  keyStreams.accept(() => [key], readReply, ignore)(sent[0] as Uint8Array);
+  return [
+    {
+      name: 'noise stream, request',
+      seeds: exchanges.map(({ request }) => request),
+      bound: FRAMES,
+      run: (bytes) => readStream(wire, noise.accept(ignore).opener, bytes),
+    },
+    {
+      name: 'noise stream, reply',
+      seeds: [hint, ...exchanges.map(({ reply }) => reply)],
+      bound: FRAMES,
+      run: (bytes) => readStream(wire, noise.dial(false, ignore).opener, bytes),
+    },
+    {
+      name: 'key stream',
+      seeds: [joined(sent)],
+      run: (bytes) => {
+        const requests: Uint8Array[] = [];
+        inPieces(
+          bytes,
+          keyStreams.accept(
+            () => [key],
+            ignore,
+            (it) => requests.push(it),
+          ),
+        );
+        if (requests.length > 0) return requests;
+        throw new CodecError('ERR_CODEC_TRUNCATED', 'the stream ends too early');
+      },
+    },
+  ];
+}
+
 /** Targets for streams. */
 export function streamTargets(): FuzzTarget[] {
   const sides = {
@@ -148,6 +205,7 @@ export function streamTargets(): FuzzTarget[] {
         return readStream(sealed, sealed.streams.accept().request, request);
       },
     },
+    ...noiseTargets(),
     ...readerTargets(),
     ...brotliTargets(),
     {

@@ -6,7 +6,7 @@ import type { UndoList } from '../system/undo.ts';
  */
 
 /** Kinds of row. A quick run interleaves them. */
-export const FAMILIES = ['memberlist', 'networkdb', 'faults', 'serf', 'swarm'] as const;
+export const FAMILIES = ['memberlist', 'networkdb', 'faults', 'serf', 'swarm', 'noise'] as const;
 
 export type RowFamily = (typeof FAMILIES)[number];
 

@@ -4,6 +4,7 @@ import { SERF } from '../live/builds.ts';
 import type { Row } from '../live/matrix.ts';
 import { allRows as allLive, quickRows as quickLive, titleOf } from '../live/matrix.ts';
 import { playLive } from '../live/play.ts';
+import { NOISE_ROW } from '../noise/row.ts';
 import { serfScenarios } from '../serf/scenarios.ts';
 import { swarmScenarios } from '../swarm/scenarios.ts';
 import { playScenario } from '../system/play.ts';
@@ -14,7 +15,7 @@ import { FAMILIES } from './row.ts';
 import { PINNED, SAMPLE } from './sample.ts';
 
 /*
- * All rows: Go members, Serf agents, Docker daemons and network faults.
+ * All rows: Go members, Serf agents, Docker daemons, network faults, and another implementation of Noise.
  */
 
 interface Others {
@@ -35,7 +36,7 @@ export function allRows(): SuiteRow[] {
   const others = OTHERS.flatMap((list) =>
     list.scenarios.flatMap((scenario) => rowsOf(list, scenario)),
   );
-  return [...allLive().map(liveRow), ...others];
+  return [...allLive().map(liveRow), ...others, NOISE_ROW];
 }
 
 /** Returns each scenario once, rotating through builds, modes and roles, with families interleaved. */
@@ -46,7 +47,7 @@ export function quickRows(): SuiteRow[] {
       return rows[at % rows.length] as SuiteRow;
     }),
   );
-  return inTurn([...quickLive().map(liveRow), ...others]);
+  return inTurn([...quickLive().map(liveRow), ...others, NOISE_ROW]);
 }
 
 /** @throws Error if one of the rows no longer exists */

@@ -1,10 +1,11 @@
-/** The titles of the rows that every change must pass. They need one Go build, because a build takes longer than its rows. */
+/** The titles of the rows that every change must pass. They need one large Go build, because a build takes longer than its rows. */
 export const SAMPLE: readonly string[] = [
   'networkdb-2.0.0-beta.28 | create, update, delete | ipv6 | ours acts',
   'networkdb-2.0.0-beta.28 | writes after a burst | aes128 | ours acts',
   'networkdb-2.0.0-beta.28 | late joiner | plain | go acts',
   'networkdb-2.0.0-beta.28 | keys changed as Docker does | aes128 | ours acts',
   'serf | an agent joins through us, and a second one finds the first | encrypted',
+  'noise | flynn-noise | each side dials the other, and they exchange records',
 ];
 
 /** A release must pass these, whichever rows `--quick` takes. With the sample, they cover each family and each mode on the newest builds. */

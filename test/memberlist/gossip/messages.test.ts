@@ -195,7 +195,9 @@ test('a truncated response fails immediately', async () => {
         {
           onPacket: () => {},
           onStream: (connection) => {
-            const { request, reply } = raw.wire.streams.accept();
+            const { opener: request, sealer: reply } = raw.noise!.accept(
+              (it) => void connection.write(it),
+            );
             return {
               onData: (bytes) => {
                 request.push(bytes);

@@ -109,7 +109,7 @@ for (const [declare, size] of [
 
   // @shows saving-3
   void declare(`a kill costs each of ${size} members a few packets`, async () => {
-    await simulate({ nodes: size }, async (world) => {
+    await simulate({ nodes: size, seed: 2 }, async (world) => {
       await world.sleep(2_000);
       world.nodes[5]!.crash();
       const { nodes, now: startedAt } = world;

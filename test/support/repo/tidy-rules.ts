@@ -263,7 +263,9 @@ function isAllowedModule(path: string, specifier: string): boolean {
   if (specifier === 'node:zlib') return ZLIB_FILES.includes(path);
   return (
     specifier === 'node:crypto' &&
-    /^src\/codec\/(.*\/)?(aes|guessable-keys|[^/]*cipher)[^/]*\.ts$/.test(path)
+    /^src\/codec\/(.*\/)?(aes|guessable-keys|key-id|noise\/|v2\/records|[^/]*cipher)[^/]*\.ts$/.test(
+      path,
+    )
   );
 }
 

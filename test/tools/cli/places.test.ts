@@ -5,7 +5,6 @@ import { test } from 'node:test';
 
 import type { JoinClusterOptions } from '../../../src/index.ts';
 import { joinCluster } from '../../../src/index.ts';
-import { keyDatagramReader } from '../../../src/memberlist/streams/key-stream.ts';
 import type { Address, StreamConnection } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNames } from '../../../src/simulator/index.ts';
 import { runCommand, settleFully } from '../../support/command.ts';
@@ -82,16 +81,6 @@ slow(
     assert.equal(wrong.exitCode, 3);
   },
 );
-
-test('a key datagram on a stream is read once, however the stream is cut into pieces', () => {
-  const bytes = Uint8Array.from({ length: 1_000 }, (_, at) => at);
-  for (const size of [1, 100, 462, 1_000]) {
-    const whole: Uint8Array[] = [];
-    const read = keyDatagramReader((datagram) => whole.push(datagram));
-    for (let at = 0; at < bytes.length; at += size) read(bytes.subarray(at, at + size));
-    assert.deepEqual(whole, [bytes.slice(0, 462)]);
-  }
-});
 
 slow('a wrong key in a variable is called wrong, and not missing', async (t) => {
   const shop = await Shop.of(2);

@@ -2,14 +2,17 @@ import { createHash } from 'node:crypto';
 
 import { CryptoError } from '../../runtime/errors.ts';
 import { ByteQueue } from '../bytes/byte-queue.ts';
-import { NO_BYTES, plainBytes, readUint32, totalBytes, writeUint32 } from '../bytes/bytes.ts';
+import { plainBytes, readUint32, totalBytes, writeUint32 } from '../bytes/bytes.ts';
 import { slabAlloc } from '../bytes/slab.ts';
 import { encodeText } from '../bytes/text.ts';
 import { requireWithin } from '../errors.ts';
-import { decryptFrom, encryptInto, TAG_BYTES } from './aes-gcm.ts';
+import { TAG_BYTES } from '../ciphers/aes-gcm.ts';
+import { CipherState, MAX_RECORDS_PER_KEY } from '../noise/cipher-state.ts';
+import type { RecordMemory } from '../noise/records.ts';
+import { MAX_RECORD_BYTES } from '../noise/records.ts';
 
 /*
- * After its handshake, a long-lived stream carries records in each direction:
+ * After its request and reply, a long-lived stream of release 2.0 or of the memberlist wire carries records in each direction:
  *
  *   length (4 bytes, big-endian) | sealed record | tag (16)
  *
@@ -20,15 +23,11 @@ import { decryptFrom, encryptInto, TAG_BYTES } from './aes-gcm.ts';
  * and seals with AES-256-GCM, with the record's number as nonce. So a record that is left out, repeated or
  * moved fails authentication. The acceptor's secret is always fresh, so a recorded stream cannot be replayed.
  *
- * A secret ends with a fixed mark, without which a member of 1.9 would use another cipher.
+ * A secret ends with a fixed mark, which no reader checks.
  */
 
 /** Size of each side's secret: 24 random bytes and the mark. */
 export const LONG_LIVED_SECRET_BYTES = 32;
-/** Maximum record size: 64 KiB plus a header. */
-export const MAX_RECORD_BYTES = 69_632;
-/** A stream is replaced before one of its keys has sealed this many records. */
-export const MAX_RECORDS_PER_KEY: number = 2 ** 24;
 
 const LENGTH_BYTES = 4;
 const MARK = encodeText('records2');
@@ -58,45 +57,17 @@ export function longLivedKeys(dialler: Uint8Array, acceptor: Uint8Array): LongLi
   return { ofDialler: derive('dialler'), ofAcceptor: derive('acceptor') };
 }
 
-class RecordCipher {
-  readonly #secret: { key: Uint8Array; nonce: Uint8Array; bound: Uint8Array };
-  #count = 0;
+/** Seals the records of one direction, in order. */
+export class V2RecordSealer {
+  readonly #cipher: CipherState;
 
   constructor(key: Uint8Array) {
-    this.#secret = { key, nonce: new Uint8Array(12), bound: NO_BYTES };
-  }
-
-  seal(out: Uint8Array, at: number, parts: readonly Uint8Array[]): void {
-    this.#advance();
-    encryptInto(out, at, parts, this.#secret);
-  }
-
-  open(sealed: Uint8Array): Uint8Array | null {
-    this.#advance();
-    return decryptFrom(sealed, 0, this.#secret);
-  }
-
-  #advance(): void {
-    requireWithin('number of records under one key', this.#count + 1, MAX_RECORDS_PER_KEY);
-    writeUint32(this.#secret.nonce, 8, this.#count);
-    this.#count += 1;
-  }
-}
-
-/** Seals the records of one direction, in order. */
-export class RecordSealer {
-  readonly #cipher: RecordCipher;
-  #leftCount: number;
-
-  /** @param maxRecords - lower only in tests */
-  constructor(key: Uint8Array, maxRecords: number = MAX_RECORDS_PER_KEY - 1) {
-    this.#cipher = new RecordCipher(key);
-    this.#leftCount = maxRecords;
+    this.#cipher = new CipherState(key);
   }
 
   /** Whether the key has sealed all that it may. */
   get isSpent(): boolean {
-    return this.#leftCount <= 0;
+    return this.#cipher.count + 1 >= MAX_RECORDS_PER_KEY;
   }
 
   /**
@@ -104,28 +75,24 @@ export class RecordSealer {
    * @param memory - may offer the array for the result
    * @throws CodecError `ERR_CODEC_LIMIT`
    */
-  seal(
-    parts: readonly Uint8Array[],
-    memory?: { bufferFor?(sizeBytes: number): Uint8Array | null },
-  ): Uint8Array {
+  seal(parts: readonly Uint8Array[], memory?: RecordMemory): Uint8Array {
     const length = totalBytes(parts);
     requireWithin('stream record', length, MAX_RECORD_BYTES);
     const sizeBytes = LENGTH_BYTES + length + TAG_BYTES;
     const out = memory?.bufferFor?.(sizeBytes) ?? slabAlloc(sizeBytes);
     writeUint32(out, 0, length);
     this.#cipher.seal(out, LENGTH_BYTES, parts);
-    this.#leftCount -= 1;
     return out;
   }
 }
 
 /** Opens the records of one direction, in order. It holds one unfinished record at most. */
-export class RecordOpener {
-  readonly #cipher: RecordCipher;
+export class V2RecordOpener {
+  readonly #cipher: CipherState;
   readonly #queue = new ByteQueue();
 
   constructor(key: Uint8Array) {
-    this.#cipher = new RecordCipher(key);
+    this.#cipher = new CipherState(key);
   }
 
   /** Whether a part of the next record has arrived. */

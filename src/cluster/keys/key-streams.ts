@@ -1,0 +1,102 @@
+import type { RingKey } from '../../codec/index.ts';
+import { KEY_STREAM_REFUSAL, KeyStreamCodec } from '../../codec/index.ts';
+import type { Uses } from '../../memberlist/index.ts';
+import type { Address, StreamConnection } from '../../runtime/index.ts';
+import { isInternalError } from '../../runtime/index.ts';
+
+type Context = Uses<'config' | 'counters' | 'ports'>;
+
+/** How a key stream has ended: with a reply, or with none. `silent` if it was closed in order before its first byte. */
+export type KeyStreamOutcome = Uint8Array | 'silent' | 'failed';
+
+/** The connections of key streams (`codec/keys/key-stream.ts`). */
+export class KeyStreams {
+  readonly #context: Context;
+  readonly #codec: KeyStreamCodec;
+  /** For each stream that we have dialled, the function that ends it. */
+  readonly #open = new Set<() => void>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.#codec = new KeyStreamCodec(context.config.label, context.ports.entropy);
+  }
+
+  /** Sends a request under a key. @returns a function that ends the stream without calling `done` */
+  exchange(
+    to: Address,
+    key: RingKey,
+    request: Uint8Array,
+    done: (outcome: KeyStreamOutcome) => void,
+  ): () => void {
+    const { counters, ports } = this.#context;
+    counters.add('keys.streams');
+    let connection: StreamConnection | null = null;
+    let isSilent = true;
+    const end = (): void => {
+      if (!this.#open.delete(end)) return;
+      timer.cancel();
+      connection?.destroy();
+    };
+    const settle = (outcome: KeyStreamOutcome): void => {
+      if (!this.#open.has(end)) return;
+      end();
+      done(outcome);
+    };
+    const timer = ports.clock.schedule(STREAM_MS, () => settle('failed'));
+    this.#open.add(end);
+    const dialled = ports.transport.dial(to, {
+      onData: (bytes) => {
+        isSilent = false;
+        if (!succeeds(read, bytes)) settle('failed');
+      },
+      onEnd: () => settle(isSilent ? 'silent' : 'failed'),
+      onClose: () => settle('failed'),
+    });
+    connection = dialled;
+    const read = this.#codec.dial(key, request, (bytes) => void dialled.write(bytes), settle);
+    return end;
+  }
+
+  /**
+   * Serves a stream that the server has accepted, and returns the function that takes its bytes.
+   *
+   * @param keys - returns the keys under which we listen
+   * @param end - called when nothing more will be written
+   */
+  accept(
+    connection: StreamConnection,
+    keys: () => readonly RingKey[],
+    serve: (request: Uint8Array, key: RingKey, reply: (record: Uint8Array) => void) => void,
+    end: () => void,
+  ): (bytes: Uint8Array) => void {
+    const write = (bytes: Uint8Array): void => void connection.write(bytes);
+    const read = this.#codec.accept(keys, write, (request, key, reply) => {
+      serve(request, key, reply);
+      end();
+    });
+    return (bytes) => {
+      if (succeeds(read, bytes)) return;
+      this.#context.counters.add('keys.dropped');
+      write(KEY_STREAM_REFUSAL);
+      end();
+    };
+  }
+
+  stop(): void {
+    for (const end of this.#open) end();
+  }
+}
+
+/** Returns false if the peer's bytes are invalid. */
+function succeeds(read: (bytes: Uint8Array) => void, bytes: Uint8Array): boolean {
+  try {
+    read(bytes);
+    return true;
+  } catch (error) {
+    if (isInternalError(error)) throw error;
+    return false;
+  }
+}
+
+/** The time for connecting, the handshake and the reply, which are three small round trips. */
+const STREAM_MS = 5000;

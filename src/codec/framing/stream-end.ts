@@ -1,0 +1,25 @@
+import type { StreamOpener, StreamSealer } from '../envelope.ts';
+import type { ErrorMessage, StreamMessage } from '../messages.ts';
+import type { Records } from '../noise/records.ts';
+
+/** One end of a stream, whatever its format. It writes one message and reads one, and may then stay open for records. */
+export interface StreamEnd {
+  /** Whether a handshake comes first. Nothing may be sealed before it has ended. */
+  readonly hasHandshake: boolean;
+  readonly sealer: StreamSealer;
+  readonly opener: StreamOpener;
+  /** Returns a message as this format sends it. */
+  outgoing(message: StreamMessage): StreamMessage;
+  /** Undoes the other end's `outgoing`. @throws CodecError */
+  incoming(message: StreamMessage): StreamMessage;
+  /** Call it once, after a `standing` message has come in. */
+  records(): Records;
+}
+
+/** The end that has accepted a stream. */
+export interface AcceptedEnd extends StreamEnd {
+  /** Whether the request has the format of release 2.0, although its sender speaks Noise. */
+  readonly isDowngraded: boolean;
+  /** Returns the whole reply to a request that is refused. Without a common key it is at most a hint. */
+  refuse(error: ErrorMessage): Uint8Array[];
+}

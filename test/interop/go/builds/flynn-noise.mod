@@ -1,0 +1,10 @@
+module interop
+
+go 1.27
+
+require github.com/flynn/noise v1.1.0
+
+require (
+	golang.org/x/crypto v0.62.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+)
