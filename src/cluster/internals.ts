@@ -56,6 +56,7 @@ export class MemberInternals {
     this.readiness = {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
       isDelisted: ({ host }) => isDelisted(parts, host),
+      outnumbering: () => parts.absent.outnumbering(),
       seedHosts: () => new Set(parts.seeds.hosts().map(({ host }) => host)),
       checkPort: (member, timeoutMs, done) =>
         void parts.pinger.streamPing(member, timeoutMs, (outcome, error) =>

@@ -13,7 +13,7 @@ import { SYNC_MS } from './service.ts';
  * has named as missing, and repeats a call that has left two keys in the store.
  *
  *   resolved  after a call that resolved, the members have its key, and a key that it revoked admits nobody
- *   storable  however a change ends, a process can join with the stored list
+ *   storable  however a change ends, a process can join with the stored list, also after a member has started with it
  *   together  after the partition has healed, all members are one cluster
  *   finished  without faults, an interrupted change can be finished
  *   typed     a key file stays as the operator typed it
@@ -27,7 +27,15 @@ const SETTLED_MS = 90_000;
 const HEALING_MS = 300_000;
 /** The manual's half a minute, after which a removed key is worthless. */
 const WORTHLESS_MS = 30_000;
+const FROZEN_MS = 120_000;
 const RESUMES = 3;
+const EXPECTED_ERRORS = [
+  'ERR_ROTATION_BLOCKED',
+  'ERR_TIMEOUT',
+  'ERR_CLOSED',
+  'ERR_LEFT',
+  'ERR_STORE_FAILED',
+];
 
 /** Plays one change of key with its trouble, heals the cluster, and checks it. @throws BrokenPromise */
 export async function playChange(service: Service, step: Step): Promise<void> {
@@ -47,12 +55,18 @@ class Episode {
   #apart: string[] = [];
   /** The members that have started during the partition. They are stopped after it. */
   readonly #newcomers: Pod[] = [];
+  /** The calls of `save` that are running. */
+  #writes = 0;
+  #hasFrozen = false;
+  /** Whether the next write reaches the store, but its answer is lost. */
+  #isStoreFailing: boolean;
 
   constructor(service: Service, step: Step) {
     this.#service = service;
     this.#step = step;
     this.#trouble = TROUBLES[step.other] as Trouble;
     this.#random = new SeededRandom(step.key);
+    this.#isStoreFailing = this.#trouble === 'a store that fails';
   }
 
   async play(): Promise<void> {
@@ -64,14 +78,16 @@ class Episode {
     else await this.#meet(async (caller) => this.#call(caller));
     for (const pod of this.#newcomers) await service.remove(pod);
     service.check('storable', await service.admits(service.stored), 'the stored list is refused');
+    await this.#startWithStoredList();
     for (const key of this.#promised) {
       const isLatest = key === this.#promised.at(-1) && service.stored.length === 1;
-      const isKept = !isLatest || (await service.admits([key]));
+      // A frozen call may resolve after the change that has followed it.
+      const isKept = !isLatest || this.#hasFrozen || (await service.admits([key]));
       service.check('resolved', isKept, 'the key of a revocation that resolved is refused');
     }
     await this.#resume();
     await this.#awaitWhole();
-    if (service.stored[0] !== before[0] || this.#promised.length > 0) {
+    if (kind === 'changeKey' || this.#promised.length > 0) {
       await world.sleep(WORTHLESS_MS);
       service.check('resolved', !(await service.admits(before)), 'the old key still admits');
     }
@@ -92,7 +108,9 @@ class Episode {
       await world.sleep(this.#pick([0, NOTICED_MS, NOTICED_MS]));
     }
     if (trouble === 'a partition and newcomers') caller = await this.#addNewcomers(caller);
+    if (trouble === 'a partition and a deploy') caller = await this.#deployBeside(caller);
     const disturb = async (): Promise<void> => {
+      if (trouble === 'a freeze of the caller') return this.#freeze(caller);
       await world.sleep(this.#step.ms * this.#pick([0.1, 1, 30]));
       if (trouble === 'a partition meanwhile') this.#split();
       if (trouble === 'a crash of the caller') await service.restart(caller, 'crash');
@@ -127,6 +145,44 @@ class Episode {
     return this.#pick([beside, ...this.#newcomers]);
   }
 
+  /** Restarts each member of one side, so that none of them has seen the partition begin. */
+  async #deployBeside(beside: Pod): Promise<Pod> {
+    const side = this.#sideOf(beside);
+    // The last process that knew of the other side would take that knowledge with it.
+    for (const pod of side.length > 1 && this.#service.isToday ? side : []) {
+      await this.#service.restart(pod, 'stop', side);
+      await this.#service.world.sleep(SYNC_MS);
+    }
+    return beside;
+  }
+
+  /** Freezes a controller during its call, while another one changes the key without it. */
+  async #freeze(caller: Pod): Promise<void> {
+    const service = this.#service;
+    const others = this.#callers().filter((pod) => pod !== caller);
+    await service.world.sleep(this.#step.ms * this.#pick([0.1, 1, 3]));
+    // A write that has begun lands whenever its process wakes, which only the store could prevent.
+    if (this.#writes > 0 || this.#step.kind !== 'revoke' || !service.isToday) return;
+    service.count('keys: frozen controllers');
+    this.#hasFrozen = true;
+    const thawed = service.world.sleep(FROZEN_MS);
+    caller.node.pause(FROZEN_MS);
+    await service.world.sleep(NOTICED_MS);
+    await this.#revoke(this.#pick(others), service.newKey());
+    await thawed;
+  }
+
+  /** A failed change leaves several keys in the store, and a process may start with them before anybody notices. */
+  async #startWithStoredList(): Promise<void> {
+    const service = this.#service;
+    if (service.stored.length === 1 || !service.isToday) return;
+    service.count('keys: starts with an unfinished list');
+    const pod = await service.add(service.newest);
+    await service.world.sleep(WORTHLESS_MS);
+    service.check('storable', await service.admits(service.stored), 'a start has spoilt the list');
+    await service.remove(pod);
+  }
+
   #sideOf({ host }: Pod): Pod[] {
     const isApart = this.#apart.includes(host);
     return this.#service.pods.filter((pod) => this.#apart.includes(pod.host) === isApart);
@@ -142,8 +198,14 @@ class Episode {
   async #rotate({ node }: Pod): Promise<void> {
     const service = this.#service;
     const running = service.pods.map((pod) => pod.node);
+    // A key of the caller's own replaces the stored one, although that still admits.
+    const isSaved =
+      service.isToday && service.way.startsWith('a variable') && this.#pick([true, false]);
     const result = await node.db
-      .rotateKey({ revoke: false })
+      .rotateKey({
+        revoke: false,
+        ...(isSaved && { key: service.newKey(), save: this.#saver(node) }),
+      })
       .catch((error: unknown) => this.#failed(error));
     if (result === null) return;
     service.count('keys: rotations');
@@ -158,10 +220,7 @@ class Episode {
 
   async #revoke(caller: Pod, key: string): Promise<void> {
     const [service, { node }] = [this.#service, caller];
-    const save = async (keys: string[]): Promise<void> => {
-      await node.sleep(this.#pick([1, 20, 2000]));
-      service.store(keys);
-    };
+    const save = this.#saver(node);
     const result = await node.db
       .rotateKey({ revoke: true, key, save })
       .catch((error: unknown) => this.#failed(error));
@@ -179,10 +238,21 @@ class Episode {
     for (const name of result.missing) this.#missing.add(name);
   }
 
+  #saver(node: Pod['node']): (keys: string[]) => Promise<void> {
+    return async (keys) => {
+      this.#writes += 1;
+      await node.sleep(this.#pick([1, 20, 2000]));
+      this.#writes -= 1;
+      this.#service.store(keys);
+      if (!this.#isStoreFailing) return;
+      this.#isStoreFailing = false;
+      throw new Error('the store has not answered');
+    };
+  }
+
   #failed(error: unknown): null {
     const { code, message } = error as GossipError;
-    if (!['ERR_ROTATION_BLOCKED', 'ERR_TIMEOUT', 'ERR_CLOSED', 'ERR_LEFT'].includes(code))
-      throw error;
+    if (!EXPECTED_ERRORS.includes(code)) throw error;
     this.#service.world.note(`a call fails: ${message}`);
     this.#service.count(`keys: ${code}`);
     return null;

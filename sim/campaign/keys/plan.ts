@@ -6,7 +6,7 @@ import type { Fault, Plan, Settings } from '../run/settings.ts';
  * trouble that meets it. Every step ends in a whole cluster, so any can be left out.
  */
 
-/** A routine rotation, a revocation, two revocations at once, and the operator's three steps. */
+/** A rotation that revokes nothing, a revocation, two revocations at once, and the operator's three steps. */
 const CHANGES = ['rekey', 'revoke', 'revoke', 'race', 'changeKey'] as const satisfies StepKind[];
 
 export const TROUBLES = [
@@ -17,6 +17,9 @@ export const TROUBLES = [
   'a partition and a restart',
   'a restart',
   'a crash of the caller',
+  'a freeze of the caller',
+  'a store that fails',
+  'a partition and a deploy',
 ] as const;
 
 export type Trouble = (typeof TROUBLES)[number];

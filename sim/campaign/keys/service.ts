@@ -2,6 +2,7 @@ import { toHex } from '../../../src/codec/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import type { Program } from '../../../testkit/released-program.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 import { Disk, KEY_FILE } from '../run/disk.ts';
 import { Stage } from '../run/episodic.ts';
 import type { Settings } from '../run/settings.ts';
@@ -50,6 +51,11 @@ export class Service extends Stage {
     return this.#stored;
   }
 
+  /** Whether no member runs the last release, which is not held to what this one has cured. */
+  get isToday(): boolean {
+    return this.#programs.every(({ release }) => release === TODAY);
+  }
+
   get isTyped(): boolean {
     return this.way === 'a file' || this.way === 'a read-only file';
   }
@@ -92,10 +98,10 @@ export class Service extends Stage {
   }
 
   /** Replaces a member's process by one with the stored list. */
-  async restart(pod: Pod, how: 'stop' | 'crash' = 'stop'): Promise<void> {
+  async restart(pod: Pod, how: 'stop' | 'crash' = 'stop', seeds?: readonly Pod[]): Promise<void> {
     if (pod.node.isRunning) await pod.node[how]();
     pod.node = await this.#start(pod);
-    await this.#join(pod);
+    await this.#join(pod, seeds);
   }
 
   /** Whether a process with only these keys can join at one of these members. */

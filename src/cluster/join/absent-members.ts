@@ -1,7 +1,14 @@
 import { NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
-import type { Member, MemberRecord, Peer, Pinger, Uses } from '../../memberlist/index.ts';
+import type {
+  InheritedFailure,
+  Member,
+  MemberRecord,
+  Peer,
+  Pinger,
+  Uses,
+} from '../../memberlist/index.ts';
 import { isMember } from '../../memberlist/index.ts';
 import type { LostMembers } from './lost-members.ts';
 import type { SeedHost } from './seed-survey.ts';
@@ -17,12 +24,19 @@ type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | '
 type Run = Pick<MemberRecord, 'name' | 'address' | 'startId'> &
   Record<'listedAt' | 'heardAt' | 'goneAt', number>;
 
+/** Members that fell silent together, and how many members of that time have outlived them. */
+interface Group {
+  readonly names: readonly string[];
+  readonly witnesses: number;
+}
+
 /**
  * Tells which failed members may still run behind a partition, and so whether this side is the larger one. A firewall
  * that rejects connections makes the other side look crashed, and nothing here can tell the two apart.
  *
  * Either side can gain members, so each failure must have been outlived by most of those that were there before it.
- * A newcomer knows of no such failure, and learns of it from the answers of the others (`isOutnumbered`).
+ * A newcomer has seen no such failure. It inherits those that outnumbered this side (`outnumbering()`), so that a deploy
+ * does not erase them, and hears of later doubts in the answers of the others (`isOutnumbered`).
  * The members that end a partition are no newcomers, unless this side was the larger one, and may have gone on without them.
  */
 export class AbsentMembers {
@@ -30,6 +44,8 @@ export class AbsentMembers {
   readonly #pinged = new WeakSet<Peer>();
   /** The failed members that we reach, but with which we share no key. */
   readonly #strangers = new WeakSet<Peer>();
+  /** For each inherited failure, when we last tried its port, and whether that was closed. */
+  readonly #ports = new WeakMap<Peer, { readonly triedAt: number; isClosed: boolean }>();
   /** The runs that have ended, in that order. */
   readonly #runs: Run[] = [];
 
@@ -54,15 +70,22 @@ export class AbsentMembers {
 
   /** What we tell others. A joiner is not told of our suspects, so our earlier members must outnumber those too. */
   get isOutnumbered(): boolean {
-    const all = this.#context.table.all();
-    const suspects = all.filter(({ state }) => state === 'suspect');
-    const since = Math.min(...suspects.map(({ stateChangedAt }) => stateChangedAt));
-    return !this.isMajority() || countEarlier(all.filter(isMember), since) <= 2 * suspects.length;
+    return !this.isMajority() || this.#outnumberingSuspects() !== null;
+  }
+
+  /** The members that failed together, or are suspects, and are at least as many as their witnesses. */
+  outnumbering(): Map<string, number> {
+    const groups = [this.#outnumberingSuspects(), this.#outnumberingFailures(this.#failed())];
+    return new Map(groups.flatMap((it) => it?.names.map((name) => [name, it.witnesses]) ?? []));
   }
 
   /** The failed members that may still run, and that a revocation would shut out. A replacement is no proof of an end. */
   names(): string[] {
-    return Array.from(this.#failed(), ({ name }) => name).sort();
+    return [...this.#failed(), ...this.#inherited()].map(({ name }) => name).sort();
+  }
+
+  silentSeeds(): string[] {
+    return this.#otherHosts(this.#context.seeds.unansweredHosts(), []);
   }
 
   /**
@@ -70,8 +93,9 @@ export class AbsentMembers {
    * sees no failure, so they are its only sign of the other side.
    */
   strangeSeeds(): string[] {
-    const known = this.#known().map(({ host }) => host);
-    return this.#otherHosts(this.#context.seeds.unansweredHosts(), known);
+    const silent = this.silentSeeds();
+    const known = silent.length === 0 ? [] : this.#known().map(({ host }) => host);
+    return this.#otherHosts(silent, known);
   }
 
   /** Whether we have ever known a member at a seed's address. */
@@ -92,7 +116,12 @@ export class AbsentMembers {
     const reached = this.#otherHosts(listed, seeds.unansweredHosts()).length + 1;
     const against = failed.filter(({ isReplaced }) => isReplaced !== true).length + strange;
     const isMost = 2 * (count ?? table.memberCount()) > table.memberCount() + against;
-    if (isMost && reached > strange && this.#areOutlived(failed)) return true;
+    const inherited = this.#inherited().filter((it) => countsStrangers || !this.#strangers.has(it));
+    const areOutlived =
+      this.#outnumberingFailures(failed) === null &&
+      inherited.every(({ witnesses }) => witnesses > inherited.length);
+    if (isMost && reached > strange && areOutlived) return true;
+    for (const peer of inherited) this.#tryPort(peer);
     for (const peer of failed.flatMap((it) => it.peer ?? [])) {
       if (this.#pinged.has(peer)) continue;
       this.#pinged.add(peer);
@@ -105,18 +134,44 @@ export class AbsentMembers {
 
   /** Notes that the process at an address has refused all our keys. */
   refusedBy(address: Address): void {
-    for (const { peer } of this.#failed())
-      if (peer !== undefined && sameAddress(peer.address, address)) this.#strangers.add(peer);
+    for (const peer of [...this.#failed().flatMap((it) => it.peer ?? []), ...this.#inherited()])
+      if (sameAddress(peer.address, address)) this.#strangers.add(peer);
   }
 
   #known(): Address[] {
-    return [...this.#runs, ...this.#context.table.all()].map(({ address }) => address);
+    const { delegates, table } = this.#context;
+    const left = delegates.absences?.left() ?? [];
+    return [...this.#runs, ...table.all(), ...left].map(({ address }) => address);
+  }
+
+  /** The inherited failures whose ports we have not found closed. */
+  #inherited(): InheritedFailure[] {
+    const all = this.#context.delegates.absences?.inherited() ?? [];
+    return all.filter((it) => this.#ports.get(it)?.isClosed !== true);
+  }
+
+  #tryPort(peer: Peer): void {
+    const { pinger, ports } = this.#context;
+    const triedAt = ports.clock.now();
+    if (triedAt - (this.#ports.get(peer)?.triedAt ?? -Infinity) < RETRY_MS) return;
+    const port = { triedAt, isClosed: false };
+    this.#ports.set(peer, port);
+    pinger.streamPing(peer, PING_MS, (outcome) => (port.isClosed = outcome === 'refused'));
+  }
+
+  #outnumberingSuspects(): Group | null {
+    const all = this.#context.table.all();
+    const suspects = all.filter(({ state }) => state === 'suspect');
+    const since = Math.min(...suspects.map(({ stateChangedAt }) => stateChangedAt));
+    const witnesses = countEarlier(all.filter(isMember), since) - suspects.length;
+    if (witnesses > suspects.length) return null;
+    return { names: suspects.map(({ name }) => name), witnesses: Math.max(1, witnesses) };
   }
 
   /** The failed members that nobody has forgotten, and whose ports are neither closed nor another member's. */
   #failed(): { name: string; isReplaced?: boolean; isStranger: boolean; peer: Peer | undefined }[] {
     const { delegates, endpoints, rejoin } = this.#context;
-    const all = delegates.failedMembers?.() ?? rejoin.lost.names().map((name) => ({ name }));
+    const all = delegates.absences?.failed() ?? rejoin.lost.names().map((name) => ({ name }));
     return all.flatMap((member) => {
       const peer = rejoin.lost.get(member.name);
       const holder = peer && endpoints.find(peer.address);
@@ -126,9 +181,9 @@ export class AbsentMembers {
     });
   }
 
-  /** Whether each group of members that fell silent together was outlived by more members of that time than it has. */
-  #areOutlived(failed: readonly { readonly name: string }[]): boolean {
-    if (failed.length === 0) return true;
+  /** The first group of members that fell silent together, and was not outlived by more members of that time than it has. */
+  #outnumberingFailures(failed: readonly { readonly name: string }[]): Group | null {
+    if (failed.length === 0) return null;
     const live = this.#context.table.all().filter(isMember);
     const isOpen = new Set(failed.map(({ name }) => name));
     const liveIds = new Map(live.map(({ name, startId }) => [name, startId.join()]));
@@ -145,10 +200,11 @@ export class AbsentMembers {
       const witnesses = countEarlier([...live, ...outlived], silentAt);
       // We were not the larger side if as many have returned as it had: the witnesses and the group.
       const all = countEarlier([...live, ...outlived, ...returned], silentAt);
-      if (witnesses <= group.length && all - witnesses < witnesses + group.length) return false;
+      if (witnesses <= group.length && all - witnesses < witnesses + group.length)
+        return { names: group.map(({ name }) => name), witnesses: Math.max(1, witnesses) };
       open = open.filter(({ heardAt }) => heardAt > failedAt);
     }
-    return true;
+    return null;
   }
 
   /** Leaves out `except`, our own host, and addresses of the other IP family, which may be twins. */
@@ -167,6 +223,7 @@ function countEarlier(some: readonly Pick<Run, 'name' | 'listedAt'>[], time: num
 
 const MAX_RUNS = 2048;
 const PING_MS = 3000;
+const RETRY_MS = 10_000;
 /** Members that we have listed within this time of each other have come together, as in the answer to our join. */
 const TOGETHER_MS = 1000;
 /** A failure is noticed within this time. It bounds the silence of a member whose packets come from another address. */

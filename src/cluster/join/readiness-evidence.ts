@@ -36,6 +36,8 @@ export interface ReadinessEvidence {
   isDelisted(address: Pick<Address, 'host'>): boolean;
   /** The hosts that the seeds list now. */
   seedHosts(): ReadonlySet<string>;
+  /** The failed and suspected members that leave this side without a majority, each with its number of witnesses. */
+  outnumbering(): ReadonlyMap<string, number>;
   /** Finds out over a stream whether a member's port is closed. */
   checkPort(
     member: { readonly name: string; readonly address: Address },

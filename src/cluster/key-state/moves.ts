@@ -125,6 +125,23 @@ export function expose(keys: KeyState, fingerprints: readonly string[]): KeyStat
 }
 
 /**
+ * Notes that some of our secret keys can fetch the sendable ones.
+ *
+ * It notes nothing if the operator has given us a key of `rotateKey()` in place of the key that the others started with.
+ * Their survey could not reach us under that key. So they would take our secret keys for removed ones, and their
+ * retirement would revoke the very key that the operator has chosen. The first key that was noted still brings the
+ * retirement once the operator removes the chosen one.
+ */
+export function exposeTo(keys: KeyState, secret: readonly RingKey[]): KeyState {
+  const own = operatorKeys(keys);
+  const hasReplacedFirstKey =
+    keys.exposedTo.length > 0 &&
+    own.some((key) => isSendable(keys, key)) &&
+    !namesOf(own).some((name) => keys.exposedTo.includes(name));
+  return hasReplacedFirstKey ? keys : expose(keys, namesOf(secret));
+}
+
+/**
  * Notes that the sendable keys with these fingerprints were made outside a change of key (narrow). A key stays narrow
  * for as long as we have it.
  */
@@ -190,7 +207,7 @@ export function tidy(before: KeyState, changed: KeyState): KeyState {
   const exposedTo = sendable.length === 0 ? [] : changed.exposedTo;
   const keys = keepOperatorKey(markNarrow({ ...changed, ring, sendable, exposedTo }));
   if (without(changed.sendable, before.sendable).length === 0) return keys;
-  return expose(keys, namesOf(without(operatorKeys(keys), sendable)));
+  return exposeTo(keys, without(operatorKeys(keys), sendable));
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { KeyState, Moment } from './state.ts';
 import { isSendable } from './state.ts';
-import { addToRing, expose, settle } from './moves.ts';
+import { addToRing, exposeTo, settle } from './moves.ts';
 import type { KeyringCall } from './on-call.ts';
 import { onCall } from './on-call.ts';
 import type { Edit } from './on-file.ts';
@@ -89,7 +89,7 @@ export function nextKeys(keys: KeyState, event: KeyEvent, moment: Moment): Outco
       // Every message but a request holds our sendable keys, so whoever has the key that encrypts it (the seal) can
       // read them.
       if (event.kind === 'ask' || isSendable(keys, event.seal)) return { keys: counted };
-      return { keys: settle(keys, expose(counted, [event.seal.fingerprint])) };
+      return { keys: settle(keys, exposeTo(counted, [event.seal])) };
     }
     case 'refused':
       return { keys: settle(keys, addToRing(keys, event.lacking)) };

@@ -297,7 +297,7 @@ export class KeyFile {
       delegates.onKeyFileWritten?.(shownPath, trouble?.message ?? null);
       if (trouble !== null) warn.keyFileNotWritten(shownPath, trouble);
       if (error !== null) {
-        this.#isUnsaved ||= trouble !== null || /EBUSY|another process/.test(error.message);
+        this.#isUnsaved ||= trouble !== null || (path !== null && !this.#isReadOnly(error));
         return this.#rest(error);
       }
       if (!this.#hasWritten)
@@ -332,15 +332,21 @@ export class KeyFile {
    * Whether a restart would still work after a failed write. It would if it began with the current key. If the folder
    * is meant to be read-only, as a mounted secret is, any key with which the member can fetch the current one is enough.
    */
-  #isEnoughToRestart({ message }: GossipError): boolean {
+  #isEnoughToRestart(error: GossipError): boolean {
     const { keys } = this.#parts.store;
     if (this.#known === null) return false;
     const atRestart = this.#atRestart();
     if (isSameKey(targetKey(keys) ?? primaryKey(keys), atRestart[0])) return true;
-    // Permissions show that the folder is meant to be read-only, unless a member has written there before.
-    const isLocked = /EACCES|EPERM/.test(message) && this.#onDisk.saved === null;
-    const isReadOnly = isLocked || /EROFS|read-only/.test(message);
-    return isReadOnly && atRestart.some((key) => includesKey(usableKeys(keys), key));
+    return this.#isReadOnly(error) && atRestart.some((key) => includesKey(usableKeys(keys), key));
+  }
+
+  /**
+   * Whether a failed write shows that the folder is meant to be read-only. Permissions show that, unless a member has
+   * written there before, or has just done so: a rename follows the write of a temporary file in that folder.
+   */
+  #isReadOnly({ message }: GossipError): boolean {
+    const hasWritten = this.#onDisk.saved !== null || /, rename '/.test(message);
+    return /EROFS|read-only/.test(message) || (/EACCES|EPERM/.test(message) && !hasWritten);
   }
 }
 

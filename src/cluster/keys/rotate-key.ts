@@ -63,7 +63,7 @@ interface Questions {
  * @throws the same errors as the member's `rotateKey`
  */
 export async function rotateKey(
-  context: Uses<'config' | 'ports'> & KeysContext,
+  context: Uses<'config' | 'loopHealth' | 'ports'> & KeysContext,
   waiters: Waiters,
   questions: Questions,
   options = {} as RotateKeyOptions,
@@ -90,10 +90,16 @@ export async function rotateKey(
   let correction: Promise<void> | undefined;
   const saveList = async (keys: readonly RingKey[], outcome: string): Promise<void> =>
     save && coordinator.saving(async () => saveKeys(save, keys, outcome));
+  /** The latest long stall of this process when the members last agreed to a save. */
+  let stallAtConsent = context.loopHealth.lastLong;
+  const confirmSaving = async (): Promise<void> => {
+    await questions.confirmSaving();
+    stallAtConsent = context.loopHealth.lastLong;
+  };
   const prepare = async (): Promise<void> => {
     if (save === undefined) return requireWritableKeyFile(context);
     // To save a list that lacks a key of the other side locks that side out, as a revocation does.
-    await questions.confirmSaving();
+    await confirmSaving();
     if (waiter.isOpen)
       await (firstSave = saveList(listTowards(store.keys, key), 'the old key stays'));
   };
@@ -131,6 +137,8 @@ export async function rotateKey(
   const saveCurrent = async (): Promise<undefined> => {
     await firstSave;
     for (let saved: RingKey[] = []; firstSave !== undefined;) {
+      // Another change may have gone on without us while we were frozen.
+      if (context.loopHealth.lastLong !== stallAtConsent) await confirmSaving();
       const wanted = wantedList(store.keys, key);
       if (isSameList(saved, wanted)) return;
       await saveList((saved = wanted), 'the stored list is outdated: see networkdb keys');
@@ -145,7 +153,7 @@ export async function rotateKey(
   });
   if (firstSave === undefined) return result;
   // A partition may have begun meanwhile, and the larger side then still needs the old key.
-  const mayEnd = rotation.isRevoking || (await questions.confirmSaving().catch(() => false));
+  const mayEnd = rotation.isRevoking || (await confirmSaving().catch(() => false));
   if (mayEnd !== false) await saveLast();
   return result;
 }

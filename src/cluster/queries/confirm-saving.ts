@@ -3,18 +3,29 @@ import type { SeedSurvey } from '../join/seed-survey.ts';
 import { isOwnAddress } from '../join/own-host.ts';
 import { noMajority, OUTNUMBERED_MS } from '../keys/majority.ts';
 import type { Uses } from '../../memberlist/index.ts';
-import { askWitnesses } from './key-status.ts';
+import { ANSWER_MS, askWitnesses } from './key-status.ts';
 
-type Context = Parameters<typeof askWitnesses>[0] & Uses<'local'> & { readonly seeds: SeedSurvey };
+type Context = Parameters<typeof askWitnesses>[0] &
+  Uses<'listening' | 'local' | 'loopHealth'> & { readonly seeds: SeedSurvey };
 
-/** Resolves if this side may write the store from which the whole cluster starts. @throws StateError */
+/**
+ * Resolves if this side may write the store from which the whole cluster starts. While this process is frozen, the others
+ * may change the key without it. So answers from before a freeze count for nothing, and neither does silence.
+ *
+ * @throws StateError
+ */
 export async function confirmSaving(context: Context): Promise<void> {
+  const { listening, loopHealth } = context;
   const { clock } = context.ports;
-  for (const end = clock.now() + OUTNUMBERED_MS; ;) {
-    const { doubters } = await askWitnesses(context);
-    if (doubters.length === 0 && context.absent.isMajority()) break;
-    if (clock.now() >= end) throw noMajority(context, doubters);
-    await sleep(clock, 500, context.queries.stopped);
+  for (const end = listening.now() + OUTNUMBERED_MS; ;) {
+    const askedAt = clock.now();
+    const stall = loopHealth.lastLong;
+    const { doubters, silent } = await askWitnesses(context);
+    // A stall may be reported only after the answers that waited for its end.
+    const isFresh = loopHealth.lastLong === stall && clock.now() - askedAt < ANSWER_MS + PAUSE_MS;
+    if (isFresh && doubters.length + silent.length === 0 && context.absent.isMajority()) break;
+    if (listening.now() >= end) throw noMajority(context, doubters, silent);
+    await sleep(clock, PAUSE_MS, context.queries.stopped);
   }
   assertInCluster(context);
 }
@@ -42,6 +53,7 @@ function assertInCluster(context: Context): void {
   throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
 }
 
+const PAUSE_MS = 500;
 const jobs = new WeakSet();
 const JOB_MS = 60_000;
 /** Members that have lost their seed try it again within this time. */

@@ -49,15 +49,16 @@ export async function addedKeys(context: Context): Promise<Record<'byAll' | 'byS
 
 /**
  * Asks a few members what a member that has joined during a partition cannot know: who may run behind it, and whether
- * they see no majority (`doubters`).
+ * they see no majority (`doubters`). `silent` names them all if none has answered.
  */
 export async function askWitnesses(
   context: Context,
-): Promise<Record<'absent' | 'doubters', string[]>> {
+): Promise<Record<'absent' | 'doubters' | 'silent', string[]>> {
   const peers = context.table.all().filter(isLivePeer);
   const reports = await reportsOf(context, sample(context.ports.random, peers, WITNESSES));
   const doubters = [...reports].flatMap(([name, it]) => (it?.isOutnumbered === true ? name : []));
-  return { absent: absentIn(context, reports), doubters: doubters.sort() };
+  const silent = [...reports.values()].some((it) => it !== null) ? [] : [...reports.keys()].sort();
+  return { absent: absentIn(context, reports), doubters: doubters.sort(), silent };
 }
 
 function absentIn({ absent, table }: Context, reports: Map<string, Report | null>): string[] {
@@ -85,7 +86,7 @@ async function reportsOf(context: Context, members: readonly MemberRecord[]) {
   return new Map(members.map(({ name }, at) => [name, reports[at] ?? null]));
 }
 
-const ANSWER_MS = 3000;
+export const ANSWER_MS = 3000;
 const AT_ONCE = 32;
 const WITNESSES = 8;
 const MAX_ABSENT = 1000;

@@ -103,7 +103,7 @@ slow(
       const job = await world.spawn({ join: false });
       world.partition([['n1', 'n2', job]]);
       await job.db.join([world.node('n1').host]);
-      await assert.rejects(revoke(job), { ...BLOCKED, fields: { members: ['n1', 'n2'] } });
+      await assert.rejects(revoke(job), { ...BLOCKED, fields: { members: ['n3', 'n4', 'n5'] } });
       await heal(world);
       assert.ok(await admits(world, OLD));
     });
@@ -172,12 +172,15 @@ slow('newcomers do not outvote the silent seeds of members that have restarted',
 });
 
 // @shows limit-6
-test('the smaller side revokes once its older members have ended, if its seeds list no other', async () => {
+test('the smaller side revokes once all its members have started anew, if its seeds list no other', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const side = [world.node('n1')];
     await cutOff(world, ...side);
-    const newcomer = await spawnBeside(world, side);
+    const heir = await spawnBeside(world, side);
     await side[0]!.stop();
+    await assert.rejects(revoke(heir), BLOCKED);
+    await heir.stop();
+    const newcomer = await world.spawn({ join: false });
     await revoke(newcomer);
     assert.notEqual(ringOf(newcomer), ringOf(world.node('n2')));
   });

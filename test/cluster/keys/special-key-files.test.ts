@@ -28,7 +28,9 @@ function refuse(t: TestContext, call: 'open' | 'rename', path: string): () => vo
   const real = promises[call] as (...all: unknown[]) => Promise<never>;
   const { mock } = t.mock.method(promises, call, (...all: unknown[]) =>
     all.some((each) => String(each).endsWith(path))
-      ? Promise.reject(Object.assign(new Error('EPERM: not permitted'), { code: 'EPERM' }))
+      ? Promise.reject(
+          Object.assign(new Error(`EPERM: not permitted, ${call} '${path}'`), { code: 'EPERM' }),
+        )
       : real(...all),
   );
   const restore = (): void => {
@@ -65,6 +67,18 @@ slow('a state file that was busy gets the rotated key afterwards', async (t) => 
   const release = refuse(t, 'rename', 'keys.state');
   await db.rotateKey({ key: NEW, revoke: false });
   await until(() => db.stats().files[0]?.error?.endsWith('another process has it open') === true);
+  release();
+  await until(() => db.stats().files[0]?.error === null);
+  assert.ok(readFileSync(`${keyFile}.state`, 'utf8').includes(NEW));
+});
+
+slow('a state file whose first rename was refused gets the rotated key afterwards', async (t) => {
+  const keyFile = newPath(t);
+  writeFileSync(keyFile, OLD, { mode: 0o600 });
+  const release = refuse(t, 'rename', 'keys.state');
+  await using db = await NetworkDB.create({ ...LOCAL, encryption: { keyFile } });
+  await db.rotateKey({ key: NEW, revoke: false });
+  await until(() => db.stats().files[0]?.error?.includes('EPERM') === true);
   release();
   await until(() => db.stats().files[0]?.error === null);
   assert.ok(readFileSync(`${keyFile}.state`, 'utf8').includes(NEW));

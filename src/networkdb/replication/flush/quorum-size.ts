@@ -1,3 +1,4 @@
+import { NODE_RETENTION_MS } from '../../config.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 
@@ -17,11 +18,16 @@ import type { Uses } from '../../replica/context.ts';
  * the failure falls between the leave and the arrival. A member that leaves and returns under the same name replaces
  * nobody, even if it takes longer than a restart.
  *
+ * A newcomer has seen no failure. If the record of absent members says that its side was outnumbered, the network is at
+ * least as large as those failed members and their witnesses. Otherwise a deploy would erase what the side knew.
+ *
  * A member that fails during its join counts too. So a single replica loses its majority if a second one dies while it
  * joins.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'networks' | 'nodes' | 'options'>;
+type Context = Uses<
+  'attachments' | 'clock' | 'countdown' | 'networks' | 'nodes' | 'options' | 'replica'
+>;
 
 /** An arrival and a leave that are at most this far apart count as one restart. */
 const RESTART_MS = 300_000;
@@ -136,9 +142,7 @@ export class QuorumSize {
 
   /** The number of members on the network, this node included, plus the failed ones that still count. */
   fullSize(network: string): number {
-    const changes = this.#current(network);
-    const open = changes === undefined ? 0 : this.#open(changes).length;
-    return this.#state.attachments.memberCount(network) + open;
+    return this.count(network).size;
   }
 
   /**
@@ -163,9 +167,12 @@ export class QuorumSize {
     const changes = this.#current(network);
     const open = changes === undefined ? [] : this.#open(changes);
     const present = this.#state.attachments.memberCount(network);
+    const inherited = this.#inherited(network);
+    const witnesses = Math.min(present, ...inherited.map((it) => it.witnesses));
+    const size = Math.max(present + open.length, witnesses + inherited.length);
     return {
-      size: present + open.length,
-      blockers: open.length >= present ? open : [],
+      size,
+      blockers: size >= 2 * present ? [...open, ...inherited.map(({ name }) => name)] : [],
       isUsed: changes?.isUsed ?? false,
     };
   }
@@ -183,6 +190,16 @@ export class QuorumSize {
       if (replacedAt === null && !this.#hasLeft(name)) open.push(name);
     }
     return open;
+  }
+
+  /** The inherited failures of a network that are younger than `reapEntryMs`. */
+  #inherited(network: string): { readonly name: string; readonly witnesses: number }[] {
+    const { countdown, options, replica } = this.#state;
+    const isRecent = (expiresAt: number): boolean =>
+      NODE_RETENTION_MS - countdown.leftMs(expiresAt) < options.reapEntryMs;
+    return replica.failureReports
+      .inherited()
+      .filter(({ expiresAt, networks }) => networks.has(network) && isRecent(expiresAt));
   }
 
   #hasLeft(name: string): boolean {

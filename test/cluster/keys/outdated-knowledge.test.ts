@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { keyFingerprint } from '../../../src/codec/index.ts';
+import type { SimNode, World } from '../../../src/simulator/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
+
+/* Changes of key by and beside processes that have missed something: a rotation, a freeze, a partition or a leave. */
+
+const [A, B, C] = ['a1', 'b2', 'c3'].map((it) => `hex:${it.repeat(32)}`) as [
+  string,
+  string,
+  string,
+];
+const config = { encryption: { keys: [A] } };
+const BLOCKED = { code: 'ERR_ROTATION_BLOCKED' };
+const primaryOf = ({ db }: SimNode): string | undefined => db.keyring.list()[0]?.fingerprint;
+
+async function assertAdmits(world: World, keys: readonly string[], seed: SimNode): Promise<void> {
+  const visitor = await world.spawn({ join: false, config: { encryption: { keys } } });
+  await visitor.db.join([seed.host]);
+  await visitor.stop();
+}
+
+test('a process that starts with a saved key and a second one leaves the cluster on the saved key', async () => {
+  await simulate({ nodes: 2, config }, async (world) => {
+    const first = world.node('n1');
+    await first.db.rotateKey({ revoke: false, key: B });
+    const starter = await world.spawn({ config: { encryption: { keys: [B, C] } } });
+    await world.sleep(10_000);
+    await starter.stop();
+    await world.sleep(10_000);
+    assert.equal(primaryOf(first), keyFingerprint(B));
+    await assertAdmits(world, [B], first);
+  });
+});
+
+slow('the three steps lead from a saved key to the next, and end all earlier keys', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    await world.node('n1').db.rotateKey({ revoke: false, key: B });
+    await world.node('n1').db.rotateKey({ revoke: false });
+    for (const keys of [[B, C], [C, B], [C]]) {
+      for (const old of [...world.nodes]) {
+        await world.spawn({ config: { encryption: { keys } } });
+        await old.stop();
+        await world.sleep(10_000);
+      }
+    }
+    await world.sleep(30_000);
+    const [seed] = world.nodes as [SimNode];
+    for (const node of world.nodes) assert.equal(primaryOf(node), keyFingerprint(C));
+    for (const key of [A, B]) await assert.rejects(assertAdmits(world, [key], seed));
+  });
+});
+
+slow('a controller that wakes from a freeze does not overwrite a later key', async () => {
+  let freezes = 0;
+  for (let afterMs = 1; afterMs < 400; afterMs += Math.ceil(afterMs / 3)) {
+    await simulate({ nodes: 3, config }, async (world) => {
+      const [frozen, other] = world.nodes as [SimNode, SimNode];
+      let stored = [A];
+      const save = (keys: string[]): void => void (stored = keys);
+      await world.sleep(3000);
+      frozen.db.rotateKey({ revoke: true, key: B, save }).catch(() => undefined);
+      await world.sleep(afterMs);
+      frozen.pause(60_000);
+      await world.sleep(20_000);
+      await other.db.rotateKey({ revoke: true, save }).catch(() => undefined);
+      await other.db.rotateKey({ revoke: true, key: C, save });
+      await world.sleep(90_000);
+      await assertAdmits(world, stored, other);
+      freezes += 1;
+    });
+  }
+  assert.ok(freezes > 10);
+});
+
+/** Cuts off two of five members, and replaces both. @returns the new ones */
+async function deployOnSmallerSide(
+  world: World,
+  surges: boolean,
+  network?: string,
+): Promise<SimNode[]> {
+  const side = world.nodes.slice(0, 2);
+  if (network !== undefined) for (const { db } of world.nodes) await db.joinNetwork(network);
+  await world.sleep(3000);
+  const others = world.nodes.slice(2);
+  world.partition([others]);
+  await world.sleep(30_000);
+  for (const at of [0, 1]) {
+    const old = side[at] as SimNode;
+    if (!surges) await old.stop();
+    side[at] = await world.spawn({ join: [side[1 - at]!.host] });
+    if (network !== undefined) await side[at].db.joinNetwork(network, { waitForSync: false });
+    if (surges) await old.stop();
+    await world.sleep(10_000);
+  }
+  return side;
+}
+
+slow('a deploy does not let the smaller side revoke, until the partition ends', async () => {
+  for (const surges of [false, true]) {
+    await simulate({ nodes: 5, config }, async (world) => {
+      const [{ db }] = (await deployOnSmallerSide(world, surges)) as [SimNode];
+      const members = ['n3', 'n4', 'n5'];
+      await assert.rejects(db.rotateKey({ revoke: true, key: B }), (error: { fields: object }) => {
+        assert.deepEqual(error.fields, { members });
+        return true;
+      });
+      world.heal();
+      await db.join([world.node('n3').host]);
+      await world.sleep(30_000);
+      assert.deepEqual((await db.rotateKey({ revoke: true, key: B })).missing, []);
+    });
+  }
+});
+
+slow('a deploy does not give the smaller side a majority for a flush', async () => {
+  await simulate({ nodes: 5, config }, async (world) => {
+    const [{ db }] = (await deployOnSmallerSide(world, false, 'shop')) as [SimNode];
+    const network = db.network('shop')!;
+    network.table('t').set('k', Uint8Array.of(1));
+    await assert.rejects(network.flush({ members: 'majority', timeoutMs: 3000 }), /n3/);
+  });
+});
+
+slow('inherited failures stop counting once their ports are closed', async () => {
+  await simulate({ nodes: 5, config }, async (world) => {
+    const [{ db }] = (await deployOnSmallerSide(world, false)) as [SimNode];
+    await assert.rejects(db.rotateKey({ revoke: true, key: B }), BLOCKED);
+    for (const name of ['n3', 'n4', 'n5']) world.node(name).crash();
+    world.heal();
+    await world.sleep(15_000);
+    await db.rotateKey({ revoke: true, key: B });
+  });
+});
+
+slow(
+  'seeds whose members left before a process started do not count against a revocation',
+  async () => {
+    await simulate({ nodes: 3, config }, async (world) => {
+      const gone = world.nodes.map(({ host }) => host);
+      const hosts = [1, 2].map((place) => `10.7.0.${place}`);
+      const start = async (host: string): Promise<SimNode> =>
+        world.spawn({ host, join: [...gone, ...hosts].filter((it) => it !== host) });
+      const old = [...world.nodes];
+      const [stayer, restarted] = [await start(hosts[0]!), await start(hosts[1]!)];
+      for (const node of old) await node.stop();
+      world.partition([gone]);
+      await restarted.stop();
+      const { db } = await start(hosts[1]!);
+      await world.sleep(60_000);
+      await db.rotateKey({ revoke: true, key: B });
+      await stayer.db.rotateKey({ revoke: true, key: C });
+    });
+  },
+);
