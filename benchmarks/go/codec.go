@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gogo/protobuf/proto"
-	"github.com/hashicorp/serf/serf"
 	"github.com/moby/moby/v2/daemon/libnetwork/networkdb"
 )
 
@@ -172,16 +171,20 @@ func valueOf(at, length int) []byte {
 
 func nodeName(at int) string { return strings.Repeat("d", 12-len(fmt.Sprint(at))) + fmt.Sprint(at) }
 
+// setTime is generic because the type of a Lamport time is internal to Docker.
+func setTime[T ~uint64](field *T, time int) { *field = T(time) }
+
 func eventOf(at int, owner string) *networkdb.TableEvent {
-	return &networkdb.TableEvent{
+	event := &networkdb.TableEvent{
 		Type:      networkdb.TableEventTypeCreate,
-		LTime:     serf.LamportTime(at + 1000),
 		NodeName:  owner,
 		NetworkID: networkName,
 		TableName: tableName,
 		Key:       keyOf(at),
 		Value:     valueOf(at, valueBytes),
 	}
+	setTime(&event.LTime, at+1000)
+	return event
 }
 
 func tableEvent(_ int, budget time.Duration) (Figures, error) {

@@ -6,7 +6,6 @@ require (
 	github.com/containerd/log v0.2.0
 	github.com/gogo/protobuf v1.3.2
 	github.com/hashicorp/go-metrics v0.7.0
-	github.com/hashicorp/serf v0.11.0
 	github.com/moby/moby/v2 v2.0.0-beta.28
 )
 

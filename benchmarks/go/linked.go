@@ -5,7 +5,6 @@ import (
 	"time"
 	_ "unsafe" // for linkname
 
-	"github.com/hashicorp/serf/serf"
 	"github.com/moby/moby/v2/daemon/libnetwork/networkdb"
 )
 
@@ -54,7 +53,7 @@ func storeEntry(db *networkdb.NetworkDB, network, table, key string, entry *stor
 // storedEntry has the layout of the package's own record.
 type storedEntry struct {
 	node     string
-	time     serf.LamportTime
+	time     uint64
 	value    []byte
 	deleting bool
 	reapTime time.Duration

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hashicorp/serf/serf"
 	"github.com/moby/moby/v2/daemon/libnetwork/networkdb"
 )
 
@@ -119,7 +118,7 @@ func (m *member) fill(network string, count, length int) {
 	defer m.db.Unlock()
 	for i := range count {
 		storeEntry(m.db, network, tableName, keyOf(i), &storedEntry{
-			node: m.name, time: serf.LamportTime(i + 1), value: valueOf(i, length),
+			node: m.name, time: uint64(i + 1), value: valueOf(i, length),
 		})
 	}
 }
