@@ -7,6 +7,8 @@ import type { Replica, Trio } from './replica.ts';
 
 export interface Comparison {
   readonly name: string;
+  /** The framework's earlier major version lacks the feature. */
+  readonly needsLatest?: true;
   readonly play: (trio: Trio) => Promise<unknown>;
   /** What networkdb answers. Redis must answer the same, unless a difference is listed. */
   readonly answer: unknown;
@@ -118,6 +120,7 @@ const MICROSERVICES: Comparison[] = [
   },
   {
     name: "a request's metadata reaches its handler through Nest's hooks",
+    needsLatest: true,
     play: async ({ c }) => [
       await c.do('nest.sendMetadata', { trace: '7' }),
       await c.hears('ended', 'c.metadata'),

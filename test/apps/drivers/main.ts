@@ -29,12 +29,13 @@ import {
  *
  * @returns the replicas with our drivers, which still run
  */
-async function compare(t: TestContext, app: App): Promise<Trio> {
+async function compare(t: TestContext, app: App, isLatest: boolean): Promise<Trio> {
   t.diagnostic(await brokerVersion('redis'));
   const redis = await startRedis();
   t.after(redis.stop);
   savePrograms(app);
-  await app.run(TSC);
+  await app.run(isLatest ? TSC : [...TSC, '--noCheck']);
+  if (!isLatest) await app.run([...TSC, '-p', 'tsconfig.manual.json']);
 
   await t.test(
     "the Nest transport keeps the contracts of Nest's own for Redis and NATS",
@@ -50,7 +51,8 @@ async function compare(t: TestContext, app: App): Promise<Trio> {
   const onRedis = await startTrio(app, { REDIS_PORT: `${redis.port}` });
   const ours = await startTrio(app);
   for (const [framework, comparisons] of Object.entries(COMPARISONS)) {
-    for (const { name, play, answer, difference } of comparisons) {
+    for (const { name, play, answer, difference, needsLatest } of comparisons) {
+      if (needsLatest && !isLatest) continue;
       await t.test(`${framework}: ${name}`, async (t) => {
         const [own, original] = await Promise.all([play(ours), play(onRedis)]);
         const expected = { own: answer, original: difference ? difference.onRedis : answer };
@@ -103,7 +105,7 @@ async function compare(t: TestContext, app: App): Promise<Trio> {
 /** The drivers also serve NestJS 11, Keyv 5, GraphQL 16, Moleculer 0.14 and OpenTelemetry's SDK 2. */
 export async function olderDrivers(t: TestContext, tarball: string): Promise<void> {
   const app = await installDrivers(t, tarball, 'test/apps/drivers/older');
-  const ours = await compare(t, app);
+  const ours = await compare(t, app, false);
   await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
   await runPrograms(t, app);
   await t.test("a call keeps its trace with OpenTelemetry's SDK 2", async () => {
@@ -114,7 +116,7 @@ export async function olderDrivers(t: TestContext, tarball: string): Promise<voi
 /** Compares the drivers in the latest frameworks, and takes them through deploys and faults. */
 export async function drivers(t: TestContext, tarball: string): Promise<void> {
   const app = await installDrivers(t, tarball);
-  const ours = await compare(t, app);
+  const ours = await compare(t, app, true);
   await t.test('a GraphQL trigger may be a number', async () => {
     assert.equal(await ours.a.do('graphql.echo', 7), 'echo');
   });

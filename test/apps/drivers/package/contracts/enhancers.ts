@@ -97,9 +97,10 @@ export const ENHANCERS: Contract[] = Object.entries(ROWS).map(
         }
       }
       const server = Reflect.get(await listen(Enhanced), 'serverInstance') as Server;
-      server.setOnProcessingStartHook(
-        (_id, _context, done): unknown => steps.push('start') && done(),
-      );
+      server.setOnProcessingStartHook((_id, _context, done) => {
+        steps.push('start');
+        return done();
+      });
       server.setOnProcessingEndHook(() => void steps.push('end'));
       const answers = await send('ask', data);
       client.emit('tell', data);
