@@ -9,8 +9,18 @@ export interface Reception {
   maxItemBytes(): number;
   /** Total size of the items larger than `HUGE_BYTES` that are being reassembled. */
   hugeBytes: number;
-  /** @param item - null if it was too large */
-  deliver(from: string, lane: string, item: Uint8Array | null, headers: Uint8Array | null): void;
+  deliver(
+    from: string,
+    lane: string,
+    item: Uint8Array | TooLarge,
+    headers: Uint8Array | null,
+  ): void;
+}
+
+/** What remains of an item that was larger than this node accepts. */
+export interface TooLarge {
+  /** Its first bytes, which may say what it was. */
+  readonly head: Uint8Array;
 }
 
 /**
@@ -19,6 +29,7 @@ export interface Reception {
  */
 interface Unfinished {
   readonly bytes: GrowingBytes | null;
+  readonly head: number[];
   readonly hugeBytes: number;
   readonly headers: Uint8Array | null;
   leftBytes: number;
@@ -128,18 +139,21 @@ export class Incoming {
   /**
    * Adds a piece to its item. An empty piece means that the sender has withdrawn the item, which is then discarded.
    *
-   * @returns the item once it is whole, null for one that is too large, else undefined
+   * @returns the item once it is whole, else undefined
    */
-  #addPiece({ lane, itemBytes, bytes }: IncomingFrame): Uint8Array | null | undefined {
+  #addPiece({ lane, itemBytes, bytes }: IncomingFrame): Uint8Array | TooLarge | undefined {
     const item = this.#unfinished.get(lane) ?? this.#begin(lane, itemBytes);
     if (bytes.length > item.leftBytes)
       throw malformed('a piece is larger than the rest of its item');
-    item.bytes?.take(bytes);
+    if (item.bytes !== null) item.bytes.take(bytes);
+    else item.head.push(...bytes.subarray(0, HEAD_BYTES - item.head.length));
     item.leftBytes -= bytes.length;
     if (item.leftBytes > 0 && bytes.length > 0) return undefined;
     this.#unfinished.delete(lane);
     this.#reception.hugeBytes -= item.hugeBytes;
-    return item.leftBytes > 0 ? undefined : (item.bytes?.bytes ?? null);
+    return item.leftBytes > 0
+      ? undefined
+      : (item.bytes?.bytes ?? { head: Uint8Array.from(item.head) });
   }
 
   #begin(lane: string, leftBytes: number): Unfinished {
@@ -154,6 +168,7 @@ export class Incoming {
     this.#reception.hugeBytes += hugeBytes;
     const item = {
       bytes: isKept ? new GrowingBytes(leftBytes) : null,
+      head: [],
       hugeBytes,
       headers: this.#headers,
       leftBytes,
@@ -164,8 +179,8 @@ export class Incoming {
 }
 
 /** Copies headers, because a view would keep the whole receive buffer alive. @returns null if they are too large */
-function copyHeaders(item: Uint8Array | null): Uint8Array | null {
-  return item === null || item.length > MAX_HEADERS_FRAME_BYTES ? null : new Uint8Array(item);
+function copyHeaders(item: Uint8Array | TooLarge): Uint8Array | null {
+  return 'head' in item || item.length > MAX_HEADERS_FRAME_BYTES ? null : new Uint8Array(item);
 }
 
 function malformed(text: string): CodecError {
@@ -177,3 +192,5 @@ function malformed(text: string): CodecError {
  * times the maximum size of an item.
  */
 const MAX_HUGE_AT_ONCE = 4;
+
+const HEAD_BYTES = 32;

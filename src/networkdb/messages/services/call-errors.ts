@@ -66,6 +66,12 @@ export function droppedReplyError(): StateError {
   return new StateError('ERR_STREAM_LIMIT', `its reply was dropped, because ${QUEUES_FULL}`);
 }
 
+/** Creates the error for a request or reply that its receiver has dropped for its size. */
+export function tooLargeError(what: string, receiver: string, limitBytes: number): StateError {
+  const text = `the ${what} exceeds limits.maxStreamMessageBytes of ${receiver}, which is ${limitBytes}`;
+  return new StateError('ERR_MESSAGE_TOO_LARGE', text);
+}
+
 export function failedError(to: CallTarget, cause: Error): StateError {
   const text = `${to.label} failed on ${to.member}: ${cause.message}`;
   return new StateError('ERR_CALL_FAILED', text, { ...fieldsOf(to, true), cause });

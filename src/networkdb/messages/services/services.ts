@@ -12,6 +12,8 @@ import type { Links } from '../../links/links.ts';
 import { MAX_CALL_BYTES } from '../../links/links.ts';
 import { RequestScheduler } from './request-scheduler.ts';
 import { Balancer } from './balancer.ts';
+import { decodeError, encodeError, tooLargeError } from './call-errors.ts';
+import { serviceOf } from './large-replies.ts';
 import type { CallPort } from './callers.ts';
 import { Callers } from './callers.ts';
 import { CallReconciliation } from './call-reconciliation.ts';
@@ -67,7 +69,11 @@ export class Services {
     const handler: LaneHandler = {
       receive: (from, lane, item, headers) =>
         this.#receive(from, lane, decodeCallMessage(item), headers),
-      refused: (from) => this.#reconciliation.owe(from),
+      refused: (from, lane, head) => {
+        // The reconciliation ends the call even if its head is unreadable.
+        this.#reconciliation.owe(from);
+        this.#tooLarge(from, lane, decodeCallMessage(head));
+      },
       lost: (member) => {
         this.callers.fail(member, ({ isLost }) => isLost);
         this.#reconciliation.owe(member);
@@ -134,11 +140,32 @@ export class Services {
     if (this.#state.life.isClosed) return;
     const { kind, id } = message;
     if (kind === 'request') this.#queue(from, this.servers.arrived(from, lane, message, headers));
-    else if (kind === 'cancel') this.servers.cancel(from, id);
+    else if (kind === 'cancel') this.#cancelled(from, lane, message);
     else if (kind === 'reconcile') this.#reconciliation.asked(from);
     else if (kind === 'waiting') this.servers.waiting(from, lane, id);
     else if (kind === 'running') this.callers.running(from, RECONCILIATION_LANE, id);
     else this.callers.answered(from, kind, message);
+  }
+
+  /** Ends the call of a request or reply that exceeds this node's limit, and tells the other side why. */
+  #tooLarge(from: string, lane: LaneId, { id, kind }: CallMessage): void {
+    const { counters, localName, membership, warn } = this.#state;
+    const what = kind === 'request' ? kind : 'reply';
+    const error = tooLargeError(what, localName, membership.maxStreamMessageBytes);
+    const message = { id, timeoutMs: 0, body: encodeError(error) };
+    counters.add('services.dropped');
+    warn.callTooLarge({ member: from, service: serviceOf(lane) }, error.message);
+    if (what === 'reply') this.callers.answered(from, 'failed', { ...message, kind: 'failed' });
+    const replies = laneId(LANE.replies, lane.network, serviceOf(lane));
+    this.#post(from, replies, { ...message, kind: what === 'reply' ? 'cancel' : 'unreadable' });
+  }
+
+  /** A cancellation has a body only if the caller could not take the reply. */
+  #cancelled(from: string, lane: LaneId, { body, id }: CallMessage): void {
+    this.servers.cancel(from, id);
+    if (body.length === 0) return;
+    this.#state.counters.add('services.dropped');
+    this.#state.warn.callTooLarge({ member: from, service: lane.name }, decodeError(body).message);
   }
 
   /** Defers the start of a request, so that a cancellation right behind it takes effect first. */

@@ -83,7 +83,7 @@ slow(
   },
 );
 
-test('a request or a reply above the limit of its receiver fails its call soon', async () => {
+test('a request or a reply above the limit of its receiver fails its call, and both hear why', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     await world.spawn({ name: 'n2', config: { limits: { maxStreamMessageBytes: 65_536 } } });
     const [a, b] = (await talkers(world)).map(({ node }) =>
@@ -92,9 +92,18 @@ test('a request or a reply above the limit of its receiver fails its call soon',
     const large = 'x'.repeat(500_000);
     a!.serve(() => large);
     b!.serve(() => 'small');
-    const calls = [a!.call('n2', large, PATIENT), b!.call('n1', 1, PATIENT)].map(follow);
-    await world.sleep(3_000);
-    for (const outcome of calls) assert.equal(outcome(), 'ERR_CALL_LOST true');
+    const warned: string[] = [];
+    const reason = /exceeds limits.maxStreamMessageBytes of n2, which is 65536/;
+    for (const { db } of world.nodes)
+      db.on('warning', ({ message }) => reason.test(message) && warned.push(db.name));
+    const named = (code: string, mayHaveRun: boolean) => (error: GossipError) => {
+      assert.deepEqual([error.code, error.fields['mayHaveRun']], [code, mayHaveRun]);
+      return reason.test((error.cause as Error).message);
+    };
+    await assert.rejects(a!.call('n2', large), named('ERR_CALL_REFUSED', false));
+    await assert.rejects(b!.call('n1', 1), named('ERR_CALL_FAILED', true));
+    await world.sleep(100);
+    assert.deepEqual(warned, ['n2', 'n1']);
     assert.equal(await a!.call('n2', 1), 'small');
   });
 });

@@ -97,7 +97,7 @@ slow('a reconciliation does not give up a call whose large reply is still on its
     const large = service.call('n2', { replyBytes: 500_000 });
     await world.sleep(500);
     // The refusal of a request above the receiver's limit starts a reconciliation.
-    await assert.rejects(service.call('n2', padded(3_500_000)), { code: 'ERR_CALL_LOST' });
+    await assert.rejects(service.call('n2', padded(3_500_000)), { code: 'ERR_CALL_REFUSED' });
     assert.equal((await large).length, 500_000);
   });
 });
