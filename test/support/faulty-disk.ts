@@ -10,14 +10,12 @@ export const TABLES = '/data/tables';
 /** A disk whose writes a test makes fail or hang. */
 export class FaultyDisk extends MemoryFiles {
   fault: 'full' | 'hangs' | null = null;
-  appends = 0;
 
   override store(clock: Clock): FileStore {
     const store = super.store(clock);
     const faulty =
       (method: 'append' | 'write'): FileStore['write'] =>
       (path, text, done) => {
-        if (method === 'append') this.appends += 1;
         if (this.fault === null) store[method](path, text, done);
         else if (this.fault === 'full')
           done(new TransportError('ERR_FILE', 'ENOSPC', { cause: { code: 'ENOSPC' } }));
@@ -33,15 +31,15 @@ export interface Saver {
   readonly warnings: string[];
 }
 
-/** Starts a member of a network, with a tables file on a disk or without one. */
+/** Starts a member of the network `name`, with a tables file on a disk or without one. */
 export async function startOn(
   world: World,
   files: MemoryFiles | null,
-  { name = 'shop', ...options }: Omit<SpawnOptions, 'config'> = {},
+  { name = 'shop', config = {}, ...options }: SpawnOptions = {},
 ): Promise<Saver> {
   const node = await world.spawn({
     ...options,
-    ...(files !== null && { files, config: { tables: { file: TABLES } } }),
+    ...(files !== null && { files, config: { ...config, tables: { ...config.tables, file: TABLES } } }),
   });
   const warnings: string[] = [];
   node.db.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));

@@ -15,8 +15,9 @@ import { LAYOUTS } from './plan.ts';
  *   saved      if every member has a file, shared or not, the files have each flushed write
  *   warned     otherwise they have it, or a member has raised `WARN_LASTING_LOST`
  *   unalarmed  if every member has a file, none warns of a loss or of its file
+ *   durable    after a power cut, no write is missing that a flush has confirmed, and no delete is undone (`power-cuts.ts`)
  */
-export const ENDING_PROMISES = ['saved', 'warned', 'unalarmed'] as const;
+export const ENDING_PROMISES = ['saved', 'warned', 'unalarmed', 'durable'] as const;
 
 /** How long the disk needs to read the file, and as long to replace it. */
 const DISK_MS = [0, 50, 300];

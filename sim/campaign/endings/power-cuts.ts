@@ -8,12 +8,7 @@ import { disksFor, ordersOn, start } from './cluster.ts';
 import type { Layout } from './plan.ts';
 import { LAYOUTS } from './plan.ts';
 
-/**
- * The promise to a cluster that loses its power again and again, while its members write, delete and flush:
- *
- *   durable   after a restart in any order, no write is missing that a flush has confirmed, and no delete is undone
- */
-export const POWER_PROMISES = ['durable'] as const;
+/* A cluster loses its power again and again while its members write, delete and flush, and restarts in any order. */
 
 const SYNC_MS = [1, 8, 70];
 /** The larger values are overwritten so often that the files are rewritten. The largest make that take several writes. */

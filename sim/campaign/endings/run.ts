@@ -6,7 +6,7 @@ import type { Plan } from '../run/settings.ts';
 import { endCluster } from './cluster.ts';
 import { cutPower } from './power-cuts.ts';
 
-/** Runs a plan in which whole clusters end. `cluster.ts` and `power-cuts.ts` have the promises that it checks. */
+/** Runs a plan in which whole clusters end. `cluster.ts` has the promises that it checks. */
 export async function runEndings({ settings, steps }: Plan, o: RunOptions): Promise<Outcome> {
   const { seed, duplicateRate, jitterMs, latencyMs, lossRate, reapEntryMs, reorderRate } = settings;
   const [program] = (await programsOf(settings)) as [Program];
