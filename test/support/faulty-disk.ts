@@ -39,7 +39,10 @@ export async function startOn(
 ): Promise<Saver> {
   const node = await world.spawn({
     ...options,
-    ...(files !== null && { files, config: { ...config, tables: { ...config.tables, file: TABLES } } }),
+    ...(files !== null && {
+      files,
+      config: { ...config, tables: { ...config.tables, file: TABLES } },
+    }),
   });
   const warnings: string[] = [];
   node.db.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));

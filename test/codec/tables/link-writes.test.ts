@@ -56,3 +56,12 @@ test('short items, unknown kinds and acknowledgements for too many events are re
   assert.deepEqual(decodeWriteAck(upTo(MAX_ITEM_EVENTS - 1)).lacking, [MAX_ITEM_EVENTS - 1]);
   assert.throws(() => decodeWriteAck(upTo(MAX_ITEM_EVENTS)), malformed);
 });
+
+test('the answer of a tables file stands in the three highest bits of the flags', () => {
+  const answers = ['saved', 'failed', 'later', 'elsewhere', 'none'] as const;
+  for (const [at, save] of answers.entries()) {
+    const ack = { number: 1, isLeaving: true, isJoining: false, fullSize: 0, lacking: [], save };
+    const bytes = encodeWriteAck(ack);
+    assert.deepEqual([bytes[4], decodeWriteAck(bytes)], [32 * (at + 1) + 1, ack]);
+  }
+});
