@@ -12,6 +12,8 @@ const PARTS = 'limits/parts';
 
 /** By the first cell of their row on one of the two pages of limits. */
 export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
+  // A later message gets its stream.
+  'streams that fetch keys': [['cluster/keys/key-fetches', 'at most 64 messages at once']],
   // The warnings end when there is room again.
   'memory of the tables': [
     ['networkdb/store/table-bytes', 'more memory than the process has left'],
