@@ -53,6 +53,7 @@ import { KeyManager } from './keys/key-manager.ts';
 import type { SavedKeys } from './keys/key-file.ts';
 import { Journal } from './queries/journal.ts';
 import { createAnswerer } from './queries/answerer.ts';
+import { ClusterWarnings } from './warnings.ts';
 import { QueryServer } from './queries/query-server.ts';
 
 /**
@@ -66,7 +67,7 @@ import { QueryServer } from './queries/query-server.ts';
  * Each component gets this object as its context. A component's constructor may use only the shared state, because
  * other components may not exist yet.
  */
-export class MemberComponents extends MemberContext {
+export class MemberComponents extends MemberContext<ClusterWarnings> {
   readonly sender: PacketSender = new PacketSender(this);
   readonly pinger: Pinger = new Pinger(this);
   readonly gossip: Gossip = new Gossip(this);
@@ -110,7 +111,8 @@ export class MemberComponents extends MemberContext {
     savedKeys: SavedKeys | null = null,
   ) {
     const ring = savedKeys?.start.saved?.ring ?? savedKeys?.start.list;
-    super(config, ports, delegates, ring?.map(({ bytes }) => bytes) ?? config.encryption.keys);
+    const keys = ring?.map(({ bytes }) => bytes) ?? config.encryption.keys;
+    super(config, ports, delegates, keys, ClusterWarnings);
     this.keyManager = new KeyManager(this, savedKeys);
   }
 

@@ -1,6 +1,7 @@
 import type { ReadingRules } from '../runtime/index.ts';
 import { FILE_STREAMS } from '../runtime/index.ts';
 import type { Uses } from '../memberlist/index.ts';
+import type { WarnContext } from './warnings.ts';
 
 /*
  * The member writes the key file and the peers file itself, with a mode that gives only their owner access. A volume
@@ -15,7 +16,7 @@ export function ownFileRules({ delegates }: Uses<'delegates'>): ReadingRules {
 
 /** Warns if a file that the member has just written is not private, unless the user accepts its volume. */
 export function checkVolume(
-  { delegates, ports, warn }: Uses<'delegates' | 'ports' | 'warn'>,
+  { delegates, ports, warn }: Uses<'delegates' | 'ports'> & WarnContext,
   kind: 'key' | 'peers',
   path: string,
   shownPath: string = path,

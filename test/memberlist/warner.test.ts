@@ -3,13 +3,13 @@ import { test } from 'node:test';
 
 import { diagnostics } from '../../src/tools/diagnostics/index.ts';
 import { NetworkDB } from '../../src/index.ts';
-import { Warnings } from '../../src/memberlist/warnings.ts';
+import { ClusterWarnings } from '../../src/cluster/warnings.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 
 test('a warning holds back its own repetition, but not another problem with the same code', () => {
   const raised: string[] = [];
-  const warn = new Warnings(new MemberCluster().clock, (_code, text) => raised.push(text));
+  const warn = new ClusterWarnings(new MemberCluster().clock, (_code, text) => raised.push(text));
   warn.peersFile('peers', 'read', 'error 5');
   warn.peersFile('peers', 'read', 'error 13');
   warn.peersFile('peers', 'write', 'error 5');

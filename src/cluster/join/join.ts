@@ -27,6 +27,7 @@ import { SeedPings } from './seed-pings.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 import { isOwnAddress } from './own-host.ts';
 import type { UnlistedSeeds } from './unlisted-seeds.ts';
+import type { WarnContext } from '../warnings.ts';
 
 /** What a {@link Joiner} uses. */
 export type JoinContext = RetriesContext &
@@ -343,7 +344,7 @@ export class Joiner {
  */
 export function createJoin(
   context: JoinContext &
-    Uses<'warn'> & {
+    WarnContext & {
       readonly pushPull: PushPull;
       readonly seedLoop: { readonly unlisted: UnlistedSeeds };
     },

@@ -4,6 +4,7 @@ import type { Uses } from '../../memberlist/index.ts';
 import { parseJoinTarget } from './join-targets.ts';
 import { isMember } from '../../memberlist/index.ts';
 import { checkVolume, ownFileRules } from '../own-files.ts';
+import type { WarnContext } from '../warnings.ts';
 
 /** A peers file in use. */
 export interface PeersFile {
@@ -23,7 +24,7 @@ export interface PeersFile {
  * @param onRead - gets the peers that an earlier process saved
  */
 export function keepPeersFile(
-  context: Uses<'counters' | 'delegates' | 'events' | 'local' | 'ports' | 'table' | 'warn'>,
+  context: Uses<'counters' | 'delegates' | 'events' | 'local' | 'ports' | 'table'> & WarnContext,
   path: string,
   onRead: (peers: readonly Address[]) => void,
 ): PeersFile {
@@ -104,7 +105,7 @@ export function keepPeersFile(
 
 /** Parses the peers file. It skips an invalid entry with a warning, so that one typo does not lose the other peers. */
 function parsePeers(
-  { local, warn }: Uses<'local' | 'warn'>,
+  { local, warn }: Uses<'local'> & WarnContext,
   path: string,
   text: string,
 ): Address[] {

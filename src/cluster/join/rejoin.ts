@@ -14,18 +14,12 @@ import { LostMembers } from './lost-members.ts';
 import type { PeersFile } from './peers-file.ts';
 import { keepPeersFile } from './peers-file.ts';
 import type { SeedSurvey } from './seed-survey.ts';
+import type { WarnContext } from '../warnings.ts';
 
 type Context = Uses<
-  | 'config'
-  | 'counters'
-  | 'delegates'
-  | 'events'
-  | 'local'
-  | 'ports'
-  | 'rejections'
-  | 'table'
-  | 'warn'
+  'config' | 'counters' | 'delegates' | 'events' | 'local' | 'ports' | 'rejections' | 'table'
 > &
+  WarnContext &
   PingContext & {
     readonly ownAddress: OwnAddress;
     readonly pushPull: PushPull;

@@ -3,10 +3,12 @@ import type { Uses } from '../../memberlist/index.ts';
 import { hasMemberOn } from './moved-seeds.ts';
 import { findBetterHost } from './seed-routes.ts';
 import type { SeedHost } from './seed-survey.ts';
+import type { WarnContext } from '../warnings.ts';
 
-type Context = Uses<'config' | 'endpoints' | 'local' | 'ports' | 'warn'> & {
-  readonly seeds: { hosts(): SeedHost[] };
-};
+type Context = Uses<'config' | 'endpoints' | 'local' | 'ports'> &
+  WarnContext & {
+    readonly seeds: { hosts(): SeedHost[] };
+  };
 
 /**
  * The delay between a change of the seeds and the checks. A member is probed about once a second, so if others can

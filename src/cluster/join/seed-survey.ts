@@ -16,13 +16,15 @@ import { ClosedPortSeeds } from './closed-port-seeds.ts';
 import { isOnThisMachine, isOtherHost, isOwnAddress } from './own-host.ts';
 import { seedMistake } from './seed-mistakes.ts';
 import type { ListOrigin } from './seed-source.ts';
+import type { WarnContext } from '../warnings.ts';
 
 /*
  * Records what the seeds are, and how each has responded. `seed-blockers.ts` judges that. A worker is one of several
  * processes that share the ports of `bindPorts` on a host.
  */
 
-type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table' | 'warn'> &
+type Context = Uses<'config' | 'delegates' | 'local' | 'ports' | 'table'> &
+  WarnContext &
   Pick<PingContext, 'pinger'> & {
     readonly seedChecks: { seedsChanged(): void };
   };

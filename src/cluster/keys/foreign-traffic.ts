@@ -3,13 +3,15 @@ import type { Address, Timer } from '../../runtime/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import type { KeyRequests } from './key-requests.ts';
 import type { KeyStore } from './key-store.ts';
+import type { WarnContext } from '../warnings.ts';
 
 export type ForeignTrafficContext = Uses<
-  'config' | 'endpoints' | 'loopHealth' | 'ports' | 'reachability' | 'table' | 'warn'
-> & {
-  readonly journal: { excuse(host: string): void };
-  readonly seeds: { readonly hasAny: boolean };
-};
+  'config' | 'endpoints' | 'loopHealth' | 'ports' | 'reachability' | 'table'
+> &
+  WarnContext & {
+    readonly journal: { excuse(host: string): void };
+    readonly seeds: { readonly hasAny: boolean };
+  };
 
 /** A warning that waits for a key exchange. */
 interface Pending {

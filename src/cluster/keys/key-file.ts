@@ -25,6 +25,7 @@ import { keyFileText, parseKeyFile } from './key-file-text.ts';
 import { keyStatePath, shownKeyPath, withoutKeyPath } from './key-path.ts';
 import type { KeyStore } from './key-store.ts';
 import type { KeySurvey } from './key-survey.ts';
+import type { WarnContext } from '../warnings.ts';
 
 /*
  * A key file that members wrote, or that does not exist yet, is theirs, and they save their state in it. Any other text
@@ -33,7 +34,7 @@ import type { KeySurvey } from './key-survey.ts';
 
 type Owner = Uses<'config' | 'delegates' | 'ports'>;
 
-type Context = Owner & Uses<'events' | 'warn'>;
+type Context = Owner & Uses<'events'> & WarnContext;
 
 /** A file as it was read or written. */
 type Contents = Readonly<{ text: string; keys: StoredKeys }>;

@@ -2,6 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import { toHex } from '../../codec/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import { includesKey } from '../key-state/state.ts';
+import type { WarnContext } from '../warnings.ts';
 
 /**
  * Logs keys to a file, one line of lower-case hex each, so that captured traffic can be decrypted for
@@ -13,7 +14,7 @@ import { includesKey } from '../key-state/state.ts';
  * @returns the function to call at startup and after each change to the keyring
  */
 export function keyLog(
-  { keyring, ports, warn }: Uses<'keyring' | 'ports' | 'warn'>,
+  { keyring, ports, warn }: Uses<'keyring' | 'ports'> & WarnContext,
   path: string,
 ): () => void {
   let known: readonly RingKey[] = [];

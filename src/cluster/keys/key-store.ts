@@ -22,8 +22,9 @@ import type { Start } from '../key-state/on-start.ts';
 import { keyMessageOf, storedOf } from '../key-state/outgoing.ts';
 import type { StoredKeys } from '../key-state/stored-keys.ts';
 import type { Uses } from '../../memberlist/index.ts';
+import type { WarnContext } from '../warnings.ts';
 
-type Context = Uses<'keyring' | 'ports' | 'table' | 'warn'>;
+type Context = Uses<'keyring' | 'ports' | 'table'> & WarnContext;
 
 /** Callbacks that report what an event has changed about the keys. */
 export interface KeysObserver {

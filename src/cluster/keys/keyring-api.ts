@@ -19,8 +19,10 @@ import type { KeysContext } from './key-manager.ts';
 import type { MajorityContext } from './majority.ts';
 import { noMajority } from './majority.ts';
 import { assertCurrent, changeUnderWay, clash } from './one-change.ts';
+import type { WarnContext } from '../warnings.ts';
 
-type Context = Uses<'config' | 'endpoints' | 'keyring' | 'ports' | 'table' | 'warn'> &
+type Context = Uses<'config' | 'endpoints' | 'keyring' | 'ports' | 'table'> &
+  WarnContext &
   KeysContext &
   MajorityContext;
 

@@ -2,6 +2,7 @@ import type { KeyState } from '../key-state/state.ts';
 import { isRevoked, isSendable, namesOf, primaryKey, usableKeys } from '../key-state/state.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import type { AskedPeer } from './key-requests.ts';
+import type { WarnContext } from '../warnings.ts';
 
 /*
  * A member that begins to encrypt with an operator's key before all members have that key is cut off. The members
@@ -14,7 +15,7 @@ import type { AskedPeer } from './key-requests.ts';
 
 /** Warns if a request has failed because one side encrypts with an operator's key that the other lacks. */
 export function warnOfLackingKey(
-  { endpoints, warn }: Uses<'endpoints' | 'warn'>,
+  { endpoints, warn }: Uses<'endpoints'> & WarnContext,
   keys: KeyState,
   { answer, answeredUnder, to }: AskedPeer,
 ): void {

@@ -15,8 +15,9 @@ import { noMajority, OUTNUMBERED_MS } from './majority.ts';
 import type { Change } from './one-change.ts';
 import { changesTo, changeUnderWay, clash, latestChange } from './one-change.ts';
 import type { KeyStore } from './key-store.ts';
+import type { WarnContext } from '../warnings.ts';
 
-type Context = Uses<'delegates' | 'ports' | 'table' | 'warn'> & MajorityContext;
+type Context = Uses<'delegates' | 'ports' | 'table'> & WarnContext & MajorityContext;
 
 /** The result of a key rotation. */
 export interface KeyRotationResult {
