@@ -1,6 +1,6 @@
 /**
  * What `joinCluster()` tells the membership layer about the service that this process is a replica of.
- * `join/local-processes.ts` uses it to decide which other processes on this host a start waits for.
+ * `cluster/join/local-processes.ts` uses it to decide which other processes on this host a start waits for.
  */
 export interface LocalService {
   readonly name: string;

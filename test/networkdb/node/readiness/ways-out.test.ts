@@ -269,3 +269,17 @@ scene('an existing network without a copy', ['start one member without'], async 
   const start = (): Promise<undefined> => startService(world, 1, options).then(() => undefined);
   return { member, steps: { 'start one member without': [start, 'empty'] } };
 });
+
+scene('an old file beside a machine that is down', ['start a member there'], async (world) => {
+  const options = { seeds: [1, 2].map(hostOf), tables: { file: 'tables' } };
+  const [first, last] = (await startHolders(world, [1, 2], options)) as [Replica, Replica];
+  await first.db.stop();
+  await world.sleep(5_000);
+  await last.db.stop();
+  const member = await restart(world, first, options);
+  const start = async (): Promise<undefined> => {
+    await restart(world, last, options);
+    await member.network.ready({ timeoutMs: 20_000 });
+  };
+  return { member, steps: { 'start a member there': [start, 'copy'] } };
+});
