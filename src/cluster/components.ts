@@ -203,14 +203,14 @@ export class MemberComponents extends MemberContext<ClusterWarnings> {
 
   /** A ping without a name asks who listens here. The range of ports is for `join/moved-seeds.ts`. */
   #ackOf(ping: PingMessage): AckMessage {
-    const { bindPorts } = this.config;
+    const { port } = this.local.address;
+    const { from, to } = this.config.bindPorts ?? { from: port, to: port };
     const ack = {
       type: 'ack',
       seq: ping.seq,
       payload: this.addressReuse.ackPayload(ping),
     } as const;
-    if (ping.node !== '' || bindPorts === null) return ack;
-    return { ...ack, firstPort: bindPorts.from, lastPort: bindPorts.to };
+    return ping.node === '' ? { ...ack, firstPort: from, lastPort: to } : ack;
   }
 
   /** Routes a stream's request. @returns the reply, or null for none */

@@ -64,8 +64,8 @@ export class ClusterWarnings extends Warnings {
 
   seedMoved(seed: Address, otherPort: number): void {
     const text =
-      `nothing listens at the seed ${formatAddress(seed)}, and the process on port ${otherPort} of that host is ignored, because it does not accept this member's key or show ${seed.port} among its ports: ` +
-      'if it is a member of this cluster, give both the same key, and leave the port out of the seed';
+      `nothing listens at the seed ${formatAddress(seed)}, and the process on port ${otherPort} of that host is ignored, because it has not shown that it has this member's key and ${seed.port} among its ports: ` +
+      'if it is a member of this cluster, leave the port out of the seed';
     this.raise('WARN_SEEDS', text, { ...seed, otherPort });
   }
 

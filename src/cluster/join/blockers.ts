@@ -1,6 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
 import { excerpt, formatAddress } from '../../runtime/index.ts';
 import { isV6 } from '../../memberlist/index.ts';
+import type { DoubtfulListener } from './moved-seeds.ts';
 
 /*
  * The reasons why a node must not start a cluster of its own yet, and their words. Each kind is a row of the table under
@@ -39,8 +40,8 @@ type Finding =
   | SilentProcess
   /** A process has rejected this node's key or label, so there is a cluster. */
   | Rejection
-  /** A process on this host has rejected this node, and is on its network. It may belong to another project. */
-  | { readonly kind: 'rejectingNeighbour' };
+  /** A process beside this node or a seed may have the tables, but may as well belong to another project. It only warns. */
+  | { readonly kind: 'ignoredNeighbour' };
 
 interface SilentHost {
   readonly kind: 'silentHost';
@@ -78,6 +79,8 @@ const NO_STEP = 'no step is needed';
 const LIST_CURE = 'use seeds that list all replicas, ready or not';
 const OWN_PORTS =
   'its own ports: NETWORKDB_PORTS=17946-17977 for joinCluster(), or the option bindPorts: { from: 17946, to: 17977 }';
+const LET_IT_RUN = 'let that process run, or end it';
+const WITHOUT_PORT = 'leave the port out of the seed';
 const SAME_KEY = 'the same CLUSTER_KEYS and NETWORKDB_LABEL';
 
 export const ONLY_SELF: BootstrapBlocker = {
@@ -111,6 +114,27 @@ export function closedPorts(host: string): BootstrapBlocker {
 export function closedBesideOldCopy(host: string): BootstrapBlocker {
   const text = `it has only an old copy from a tables file, and the seed ${host}, which may have a newer one, is not running`;
   return { ...closedPorts(host), text };
+}
+
+/** A seed's named port is closed, and another port of its host may have its member. */
+export function besideClosedPort(
+  seed: Address,
+  { finding, port }: DoubtfulListener,
+): BootstrapBlocker {
+  const who = `nothing listens at the seed ${formatAddress(seed)}, and the process on port ${port} of that host, which may be its member,`;
+  if (finding === 'silent')
+    return { ...closedPorts(seed.host), text: `${who} has not answered`, cure: LET_IT_RUN };
+  const [what, cure] =
+    finding === 'rejects'
+      ? ['refuses this member', `if it is, give both ${SAME_KEY}`]
+      : ['runs networkdb 2.0', `if it is, ${WITHOUT_PORT}`];
+  return { kind: 'ignoredNeighbour', text: `${who} ${what} (${cure})`, cure };
+}
+
+/** Adds the advice for a seed that names a port, which another program may have taken. */
+export function atNamedPort(blocker: BootstrapBlocker): BootstrapBlocker {
+  const cure = `${blocker.cure}; if another program has the port that the seed names, ${WITHOUT_PORT}`;
+  return { ...blocker, cure };
 }
 
 export function silentHost(
@@ -170,8 +194,14 @@ export function droppedHost(host: string, waitMs: number): BootstrapBlocker {
 
 export function silentReplicaAt(host: string): BootstrapBlocker {
   const text = `the seed ${host} answers, but another replica on that host does not`;
-  const cure = 'let that process run, or end it';
-  return { kind: 'silentProcess', host, mayHoldTables: true, isConfirmed: true, text, cure };
+  return {
+    kind: 'silentProcess',
+    host,
+    mayHoldTables: true,
+    isConfirmed: true,
+    text,
+    cure: LET_IT_RUN,
+  };
 }
 
 /** Another process on this host, and why it may hold the tables. */
@@ -221,7 +251,7 @@ export function rejectingLocalProcess(
 export function rejectingNeighbour(address: Address, message: string): BootstrapBlocker {
   const what = `refuses this member: ${message}`;
   const words = localWords({ address, role: 'onNetwork' }, what, `give both ${SAME_KEY}`);
-  return { kind: 'rejectingNeighbour', ...words, text: `${words.text} (${words.cure})` };
+  return { kind: 'ignoredNeighbour', ...words, text: `${words.text} (${words.cure})` };
 }
 
 export function rejectingSeed(

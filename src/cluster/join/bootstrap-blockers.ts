@@ -9,6 +9,7 @@ import {
   silentLocalProcess,
 } from './blockers.ts';
 import type { LocalProcesses } from './local-processes.ts';
+import type { MovedSeeds } from './moved-seeds.ts';
 import type { NetworkMarkerSockets } from './network-marker-sockets.ts';
 import type { Joining, KnownHosts } from './readiness-evidence.ts';
 import type { Rejoin } from './rejoin.ts';
@@ -24,6 +25,7 @@ import type { SeedSurvey } from './seed-survey.ts';
 
 type Context = Uses<'config' | 'endpoints' | 'local' | 'ports' | 'table'> & {
   readonly localProcesses: LocalProcesses;
+  readonly movedSeeds: MovedSeeds;
   readonly networkMarkers: NetworkMarkerSockets;
   readonly rejoin: Pick<Rejoin, 'savedPeers'>;
   readonly seeds: SeedSurvey;
@@ -92,7 +94,7 @@ function isLeftOpen(blocker: BootstrapBlocker, { endedHosts, liveHosts }: KnownH
     case 'staleAnswer':
     case 'failedLookup':
       return hidesHosts(blocker);
-    case 'rejectingNeighbour':
+    case 'ignoredNeighbour':
       return true;
     case 'silentHost':
       return !blocker.mayBeTwin && isOpen(blocker.host, blocker.contact === 'unasked');

@@ -1,6 +1,7 @@
+import type { AckMessage } from '../../codec/index.ts';
 import type { PingContext, PushPullCallback, Uses } from '../../memberlist/index.ts';
 import { isClosedPort, isRejection, portsOf } from '../../memberlist/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address, GossipError } from '../../runtime/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
 import { isOwnHost } from './own-host.ts';
 import type { SeedSurvey } from './seed-survey.ts';
@@ -11,7 +12,8 @@ import { setBounded } from './seed-survey.ts';
  * still holds the port, and so takes another of `bindPorts`.
  *
  * A port may also have been named to keep two clusters on one host apart. So this node only pings the other ports, which
- * merges nothing. It joins a listener whose ack says that the seed's port is in its own range, and ignores any other.
+ * merges nothing. It joins a listener whose ack says that the seed's port is in its own range, and no other. One
+ * that may be the member all the same is remembered for `seed-blockers.ts`.
  */
 
 type Context = Uses<
@@ -25,8 +27,22 @@ type Context = Uses<
 /** Exchanges member lists with an address. @returns a function that cancels it without calling `done` */
 export type Exchange = (to: Address, done: PushPullCallback) => () => void;
 
-/** What is at another port of a seed's host. `unreached`: no connection comes about, as behind a firewall. */
-type Finding = 'member' | 'stranger' | 'closed' | 'unreached';
+/** What is at another port of a seed's host. */
+type Finding =
+  | 'member'
+  /** Another program, or a member whose range lacks the seed's port. */
+  | 'stranger'
+  | 'closed'
+  /** No connection comes about, as behind a firewall. */
+  | 'unreached'
+  | DoubtfulListener['finding'];
+
+/** A listener that may be the seed's member, but has not shown it. */
+export interface DoubtfulListener {
+  readonly port: number;
+  /** `silent`: it accepts connections, as a paused process does. `noRange`: it accepts the key, but runs 2.0. */
+  readonly finding: 'silent' | 'rejects' | 'noRange';
+}
 
 /** Workers take the low ports first. */
 const PORTS_AT_ONCE = 4;
@@ -42,9 +58,15 @@ export class MovedSeeds {
   readonly #context: Context;
   /** When a listener last rejected this node, by its address. */
   readonly #rejectedAt = new Map<string, number>();
+  /** By a seed's address, what the latest search of its host has left in doubt. */
+  readonly #doubts = new Map<string, DoubtfulListener>();
 
   constructor(context: Context) {
     this.#context = context;
+  }
+
+  doubtAt(seed: Address): DoubtfulListener | undefined {
+    return this.#doubts.get(formatAddress(seed));
   }
 
   /** Runs an exchange with an address. If that is a seed whose member has moved, it runs one with that member instead. */
@@ -57,12 +79,21 @@ export class MovedSeeds {
       const isSought = range.includes(seed.port) && this.#isWorthSearching(seed);
       const named = isSought ? seeds.namedPortsAt(seed.host) : [];
       if (!named.includes(seed.port) || isOwnHost(this.#context, seed.host)) return done(error);
+      const doubts: DoubtfulListener[] = [];
       const search = (ports: readonly number[]): void => {
-        if (ports.length === 0 || !this.#isWorthSearching(seed)) return done(error);
+        if (ports.length === 0 || !this.#isWorthSearching(seed)) {
+          const doubt = doubts.find(({ finding }) => finding === 'silent') ?? doubts[0];
+          if (doubt === undefined) this.#doubts.delete(formatAddress(seed));
+          else setBounded(this.#doubts, formatAddress(seed), doubt);
+          return done(error);
+        }
         const some = ports.slice(0, PORTS_AT_ONCE);
         cancel = this.#askAll(seed, some, (findings) => {
           const port = some[findings.indexOf('member')];
           if (port !== undefined) return void (cancel = this.#join(seed, port, exchange, done));
+          for (const [at, finding] of findings.entries())
+            if (finding === 'silent' || finding === 'rejects' || finding === 'noRange')
+              doubts.push({ port: some[at] as number, finding });
           // A firewall that drops these ports would drop the rest too.
           search(findings.every((it) => it === 'unreached') ? [] : ports.slice(PORTS_AT_ONCE));
         });
@@ -104,7 +135,8 @@ export class MovedSeeds {
     const cancels = ports.map((port, at) =>
       this.#ask(seed, port, (finding) => {
         findings[at] = finding;
-        if (finding === 'stranger') this.#context.seedChecks.ignoredListener(seed, port);
+        if (finding === 'stranger' || finding === 'rejects' || finding === 'noRange')
+          this.#context.seedChecks.ignoredListener(seed, port);
         if (finding !== 'member' && findings.includes(null)) return;
         cancelAll();
         done(findings);
@@ -121,7 +153,7 @@ export class MovedSeeds {
     const address = { host: seed.host, port };
     const rejectedAt = this.#rejectedAt.get(formatAddress(address)) ?? -Infinity;
     if (ports.clock.now() - rejectedAt < REJECTED_MS) {
-      const turn = ports.clock.schedule(0, () => done('stranger'));
+      const turn = ports.clock.schedule(0, () => done('rejects'));
       return () => turn.cancel();
     }
     let isConnected = false;
@@ -133,13 +165,12 @@ export class MovedSeeds {
     const cancelPing = pinger.streamPing(
       { name: '', address },
       ANSWER_MS,
-      (outcome, error, ack) => {
-        const { firstPort = 0, lastPort = 0 } = ack ?? {};
-        if (firstPort <= seed.port && seed.port <= lastPort) return end('member');
-        if (error !== null && isRejection(error))
+      (_, error, ack) => {
+        const finding =
+          error === null ? findingOfAck(seed, ack) : findingOfError(error, isConnected);
+        if (finding === 'rejects')
           setBounded(this.#rejectedAt, formatAddress(address), ports.clock.now());
-        if (isConnected || outcome === 'answered') return end('stranger');
-        end(error !== null && isClosedPort(error) ? 'closed' : 'unreached');
+        end(finding);
       },
       { onConnected: () => (isConnected = true) },
     );
@@ -149,6 +180,19 @@ export class MovedSeeds {
     };
     return cancel;
   }
+}
+
+function findingOfAck(seed: Address, ack: AckMessage | undefined): Finding {
+  if (ack === undefined) return 'stranger';
+  const { firstPort = 0, lastPort } = ack;
+  if (lastPort === undefined) return 'noRange';
+  return firstPort <= seed.port && seed.port <= lastPort ? 'member' : 'stranger';
+}
+
+function findingOfError(error: GossipError, isConnected: boolean): Finding {
+  if (isRejection(error)) return 'rejects';
+  if (!isConnected) return isClosedPort(error) ? 'closed' : 'unreached';
+  return error.code === 'ERR_TIMEOUT' || error.fields['reason'] === 'idle' ? 'silent' : 'stranger';
 }
 
 /** Whether a member is listed at some port of `bindPorts` on a host. */

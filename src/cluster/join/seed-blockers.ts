@@ -4,6 +4,8 @@ import type { Address } from '../../runtime/index.ts';
 import { isLocalScope } from '../../runtime/index.ts';
 import type { BootstrapBlocker } from './blockers.ts';
 import {
+  atNamedPort,
+  besideClosedPort,
   brokenRegistry,
   closedPorts,
   droppedHost,
@@ -22,6 +24,8 @@ import {
 import type { Listing } from './ip-families.ts';
 import { hasOnlyIpv6, withoutTwins } from './ip-families.ts';
 import type { JoinTarget } from './join-targets.ts';
+import { hasPort } from './join-targets.ts';
+import type { MovedSeeds } from './moved-seeds.ts';
 import { isOnThisMachine, isOwnAddress, isOwnHost } from './own-host.ts';
 import type { SeedHost, SeedSurvey } from './seed-survey.ts';
 import { LAPSED_LEASE_MS } from './seed-survey.ts';
@@ -34,7 +38,10 @@ import { LAPSED_LEASE_MS } from './seed-survey.ts';
  * Every host in the answer must also have replied in some way.
  */
 
-type Context = Uses<'config' | 'local' | 'ports' | 'table'> & { readonly seeds: SeedSurvey };
+type Context = Uses<'config' | 'local' | 'ports' | 'table'> & {
+  readonly movedSeeds: Pick<MovedSeeds, 'doubtAt'>;
+  readonly seeds: SeedSurvey;
+};
 
 /** How long a stranger's probe counts. Members call a failed one every few seconds. */
 const CALLER_MS = 20_000;
@@ -165,14 +172,16 @@ function hostBlocker(
   target: JoinTarget,
   seed: SeedHost,
 ): BootstrapBlocker | null {
-  const { local, seeds } = context;
+  const { config, local, seeds } = context;
   const { host, isFromDns } = seed;
   const outcomes = seed.ports.map((port) =>
     isOwnAddress(context, { host, port }) ? 'closedPort' : seeds.outcome({ host, port }),
   );
   const hasAnswered = outcomes.includes('answered');
   const rejected = outcomes.find((outcome) => typeof outcome === 'object');
-  if (rejected !== undefined) return rejectingSeed(host, rejected.rejection, hasAnswered);
+  const advised = (blocker: BootstrapBlocker): BootstrapBlocker =>
+    config.bindPorts !== null && hasPort(target) ? atNamedPort(blocker) : blocker;
+  if (rejected !== undefined) return advised(rejectingSeed(host, rejected.rejection, hasAnswered));
   // A sidecar proxy accepts connections to unused ports too, which makes them look like paused workers. It does not
   // intercept loopback, over which this node searches its own host (`bootstrap-blockers.ts`).
   if (seeds.isOwnRange(seed) && !outcomes.includes(undefined)) return null;
@@ -188,7 +197,8 @@ function hostBlocker(
   const isUnreached = outcomes.every((it) => it === undefined || it === 'silent');
   if (isUnreached && isFromDns && isV6(host) !== isV6(local.address.host)) return silentTwin(host);
   const contact = outcomes.every((it) => it === undefined) ? 'unasked' : 'unanswered';
-  return silentHost(host, contact, !isOpen && !isFromDns);
+  const silent = silentHost(host, contact, !isOpen && !isFromDns);
+  return outcomes.includes('unclear') || outcomes.includes('frozen') ? advised(silent) : silent;
 }
 
 /** Returns a blocker if a host's closed ports do not prove that no member runs there. */
@@ -197,12 +207,16 @@ function closedBlocker(
   target: JoinTarget,
   seed: SeedHost,
 ): BootstrapBlocker | null {
-  const { config, local, seeds } = context;
+  const { config, local, movedSeeds, seeds } = context;
   const { host } = seed;
   if (isOnThisMachine(context, host)) return null;
   const isUnheard = isV6(host) && !isV6(config.bindAddress ?? local.address.host);
   if (isUnheard && hasOnlyIpv6(listingOf(context, target))) return outOfReach(host, 'onlyIpv6');
-  if (!seeds.isDiscovered(seed)) return null;
+  const doubt = movedSeeds.doubtAt(seed);
+  const isDiscovered = seeds.isDiscovered(seed);
+  if (doubt !== undefined && (doubt.finding === 'silent' || !isDiscovered))
+    return besideClosedPort(seed, doubt);
+  if (!isDiscovered) return null;
   return seeds.closedPorts.answersPings(host) ? outOfReach(host, 'onlyUdp') : closedPorts(host);
 }
 

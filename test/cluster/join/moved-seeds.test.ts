@@ -16,6 +16,10 @@ import {
 
 const SEED = `${hostOf(1)}:7946`;
 
+function readyAlone({ warnings }: Replica): string[] {
+  return warnings.filter((it) => it.startsWith('WARN_READY_ALONE'));
+}
+
 /** Leaves the only holder on the last port of its range. */
 async function reload(world: World, options: JoinClusterOptions): Promise<Replica> {
   const old = await startHolders(world, [1, 1, 1, 1, 1], options);
@@ -70,6 +74,8 @@ for (const [what, options] of [
       assert.deepEqual([staging.db.members().length, first.settings.has('vat')], [1, false]);
       const named = first.warnings.filter((it) => /^WARN_SEEDS .* port 7947 .*ignored/.test(it));
       assert.equal(named.length, 1);
+      // Only a listener with another key may be the seed's member.
+      assert.equal(readyAlone(first).length, 'encryption' in options ? 1 : 0);
       assert.ok(staging.warnings.length <= 1, staging.warnings.join());
     });
   });
@@ -84,3 +90,20 @@ test('a firewall that drops the other ports delays a first start by under two se
     assert.ok(world.now < 2_000, `${world.now} ms`);
   });
 });
+
+for (const [pauseMs, hasCopy] of [
+  [30_000, true],
+  [200_000, false],
+] as const) {
+  test(`a moved member that is paused for ${pauseMs / 1_000} s holds a start up for at most two minutes`, async () => {
+    await simulate({}, async (world) => {
+      const moved = await reload(world, { seeds: [SEED] });
+      moved.process.pause(pauseMs);
+      const added = await startService(world, 2, { seeds: [SEED] });
+      await added.network.ready({ timeoutMs: 125_000 });
+      assert.equal(added.settings.has('vat'), hasCopy);
+      assert.match(added.warnings.join(), /WARN_JOINING .* port 7951 .* has not answered/);
+      assert.equal(readyAlone(added).length, hasCopy ? 0 : 1);
+    });
+  });
+}

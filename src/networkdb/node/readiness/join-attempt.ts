@@ -101,7 +101,8 @@ export class JoinAttempt {
     const doubt =
       (obstacle?.cause === 'seeds' ? obstacle.doubt : undefined) ?? this.#doubtOfStart();
     if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
-    return { isReady: true, doubt: this.#hasOnlyOldFiles ? OLD_FILE : doubt };
+    if (!this.#hasOnlyOldFiles) return { isReady: true, doubt };
+    return { isReady: true, doubt: doubt === undefined ? OLD_FILE : `${OLD_FILE}, and ${doubt}` };
   }
 
   /** Counts a second of waiting. */

@@ -47,7 +47,7 @@ function limitOf(blocker: BootstrapBlocker, patience: Patience): number {
       return LONG_WAIT_MS;
     case 'droppedHost':
       return hasSavedCopy ? 0 : blocker.waitMs;
-    case 'rejectingNeighbour':
+    case 'ignoredNeighbour':
       return 0;
     case 'silentHost':
     case 'failedLookup':
@@ -96,7 +96,7 @@ function mayStemFromDnsCache(blocker: BootstrapBlocker): boolean {
     case 'closedPorts':
     case 'droppedHost':
     case 'outOfReach':
-    case 'rejectingNeighbour':
+    case 'ignoredNeighbour':
       return false;
   }
 }

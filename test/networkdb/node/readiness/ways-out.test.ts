@@ -283,3 +283,13 @@ scene('an old file beside a machine that is down', ['start a member there'], asy
   };
   return { member, steps: { 'start a member there': [start, 'copy'] } };
 });
+
+scene("another project on a seed's port", ['leave the port out'], async (world) => {
+  const [old] = await startHolders(world, [1]);
+  await startHolders(world, [1]);
+  await old.db.stop();
+  await startService(world, 1, { ...OTHER_KEY, bindPort: 7946 }, { service: 'blog' });
+  const member = await startService(world, 2, { seeds: [`${hostOf(1)}:7946`] });
+  const withoutPort = (): Promise<Replica> => restart(world, member, { seeds: [hostOf(1)] });
+  return { member, steps: { 'leave the port out': [withoutPort, 'copy'] } };
+});
