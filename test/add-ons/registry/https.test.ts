@@ -1,6 +1,7 @@
 // Calls by name to instances that offer HTTP/2, which Node's `fetch` would choose.
 import assert from 'node:assert/strict';
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import { createSecureServer } from 'node:http2';
 import { tmpdir } from 'node:os';
@@ -9,6 +10,7 @@ import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { inspect } from 'node:util';
 
 import { listen } from '../../../src/add-ons/http/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
@@ -74,4 +76,15 @@ test('an instance that speaks only HTTP/2 gets each call once, also a streamed o
     service.stats().map(({ failures }) => failures),
     [0],
   );
+});
+
+test('a proxy counts an instance that speaks only HTTP/2 as failed, and reports why', async (t) => {
+  const service = await serviceWith(t, echo, false);
+  const errors: unknown[] = [];
+  const proxy = service.proxy({ onError: (error) => void errors.push(error) });
+  const { close, url } = await listen(await node(t), createServer(proxy), { graceMs: 0 });
+  t.after(close);
+  assert.equal((await fetch(url)).status, 502);
+  assert.match(inspect(errors), /no application protocol/);
+  assert.notEqual(service.stats()[0]?.failures, 0);
 });

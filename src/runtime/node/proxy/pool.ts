@@ -131,8 +131,9 @@ export class ConnectionPool {
     const hooks = agent as unknown as AgentHooks;
     spareCopies(hooks, origin);
     const connect = hooks.createConnection.bind(agent);
-    hooks.createConnection = (...args) => {
-      const socket = connect(...args);
+    hooks.createConnection = (options, ...rest) => {
+      // A server of only HTTP/2 then refuses the handshake. Node's would otherwise answer each request with 403.
+      const socket = connect({ ...options, ALPNProtocols: ['http/1.1'] }, ...rest);
       socket.setNoDelay().setKeepAlive(true, PROBE_AFTER_MS);
       // Node writes a head that leaves ahead of its body in this encoding. UTF-8 would change the bytes beyond ASCII.
       socket.setDefaultEncoding('latin1');
@@ -227,7 +228,7 @@ interface AgentHooks {
   /** These two are not in the manual, and the pool works without them. */
   addRequest?(request: ClientRequest, options: object): void;
   options?: object;
-  createConnection(...args: unknown[]): Socket;
+  createConnection(options: object, ...rest: unknown[]): Socket;
   getName(): string;
   keepSocketAlive(socket: Socket): boolean;
   reuseSocket(socket: Socket, request: ClientRequest): void;
