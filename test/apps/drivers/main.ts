@@ -26,16 +26,14 @@ import {
 /**
  * Runs our drivers in their real frameworks, beside the Redis drivers that they replace. The answers must agree, apart from
  * the differences that the manual lists. It needs `redis-server` and `nats-server`.
- *
- * @returns the replicas with our drivers, which still run
  */
-async function compare(t: TestContext, app: App, isLatest: boolean): Promise<Trio> {
+export async function drivers(t: TestContext, tarball: string): Promise<void> {
   t.diagnostic(await brokerVersion('redis'));
   const redis = await startRedis();
   t.after(redis.stop);
+  const app = await installDrivers(t, tarball);
   savePrograms(app);
-  await app.run(isLatest ? TSC : [...TSC, '--noCheck']);
-  if (!isLatest) await app.run([...TSC, '-p', 'tsconfig.manual.json']);
+  await app.run(TSC);
 
   await t.test(
     "the Nest transport keeps the contracts of Nest's own for Redis and NATS",
@@ -51,8 +49,7 @@ async function compare(t: TestContext, app: App, isLatest: boolean): Promise<Tri
   const onRedis = await startTrio(app, { REDIS_PORT: `${redis.port}` });
   const ours = await startTrio(app);
   for (const [framework, comparisons] of Object.entries(COMPARISONS)) {
-    for (const { name, play, answer, difference, needsLatest } of comparisons) {
-      if (needsLatest && !isLatest) continue;
+    for (const { name, play, answer, difference } of comparisons) {
       await t.test(`${framework}: ${name}`, async (t) => {
         const [own, original] = await Promise.all([play(ours), play(onRedis)]);
         const expected = { own: answer, original: difference ? difference.onRedis : answer };
@@ -63,60 +60,7 @@ async function compare(t: TestContext, app: App, isLatest: boolean): Promise<Tri
   }
   await Promise.all(Object.values(onRedis).map(({ child }) => child.stop('SIGKILL')));
 
-  await t.test(
-    '@nestjs/cache-manager shares pages and entries through the Keyv store',
-    async () => {
-      const { a, b } = ours;
-      assert.equal(await a.do('cache.page'), 'rendered by a');
-      await b.reaches('rendered by a', 'cache.get', '/page');
-      assert.equal(await b.do('cache.page'), 'rendered by a');
-      await a.do('cache.set', 'brief', { n: 1 }, 300);
-      await b.reaches(undefined, 'cache.get', 'brief');
-      await b.do('cache.delete', '/page');
-      await a.reaches(undefined, 'cache.get', '/page');
-      assert.equal(await b.do('cache.page'), 'rendered by b');
-      await a.reaches('rendered by b', 'cache.get', '/page');
-      await a.do('cache.clear');
-      await b.reaches(undefined, 'cache.get', '/page');
-    },
-  );
-  await t.test(
-    "wrap() of Nest's cache loads a value once for all replicas, and iterator() lists it",
-    async () => {
-      const { a, b } = ours;
-      assert.deepEqual(await a.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
-      await b.reaches(['user:1'], 'cache.keys');
-      for (const each of [a, b])
-        assert.deepEqual(await each.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
-    },
-  );
-  await t.test('the Keyv store passes @keyv/test-suite', async (t) => {
-    const output = await app.run([
-      'node_modules/.bin/vitest',
-      'run',
-      'keyv.spec.ts',
-      '--testTimeout=60000',
-    ]);
-    t.diagnostic(/\d+ passed .*\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output));
-  });
-  return ours;
-}
-
-/** The drivers also serve NestJS 11, Keyv 5, GraphQL 16, Moleculer 0.14 and OpenTelemetry's SDK 2. */
-export async function olderDrivers(t: TestContext, tarball: string): Promise<void> {
-  const app = await installDrivers(t, tarball, 'test/apps/drivers/older');
-  const ours = await compare(t, app, false);
-  await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
-  await runPrograms(t, app);
-  await t.test("a call keeps its trace with OpenTelemetry's SDK 2", async () => {
-    await app.run([process.execPath, 'traced-call.mjs']);
-  });
-}
-
-/** Compares the drivers in the latest frameworks, and takes them through deploys and faults. */
-export async function drivers(t: TestContext, tarball: string): Promise<void> {
-  const app = await installDrivers(t, tarball);
-  const ours = await compare(t, app, true);
+  await useKeyv(t, app, ours);
   await t.test('a GraphQL trigger may be a number', async () => {
     assert.equal(await ours.a.do('graphql.echo', 7), 'echo');
   });
@@ -170,4 +114,69 @@ export async function drivers(t: TestContext, tarball: string): Promise<void> {
   await runPrograms(t, app);
   // A type assertion that the locked versions need can be a finding with newer ones.
   if (!IS_NEWEST) await t.test("the drivers pass this repository's lint rules", () => lint(app));
+}
+
+/**
+ * The drivers give the same answers in NestJS 11, Keyv 5, GraphQL 16, Moleculer 0.14 and OpenTelemetry's SDK 2. The Redis
+ * drivers do not, so this compares nothing with them.
+ */
+export async function olderDrivers(t: TestContext, tarball: string): Promise<void> {
+  const app = await installDrivers(t, tarball, 'test/apps/drivers/older');
+  savePrograms(app);
+  await app.run([...TSC, '--noCheck']);
+  await app.run([...TSC, '-p', 'tsconfig.manual.json']);
+  await t.test('the Nest transport keeps its contracts', async () => {
+    await app.run([process.execPath, '--test-reporter=spec', 'dist/contracts/main.js']);
+  });
+  const ours = await startTrio(app);
+  for (const [framework, comparisons] of Object.entries(COMPARISONS)) {
+    for (const { name, play, answer } of comparisons.filter(({ needsLatest }) => !needsLatest)) {
+      await t.test(`${framework}: ${name}`, async () => assert.deepEqual(await play(ours), answer));
+    }
+  }
+  await useKeyv(t, app, ours);
+  await Promise.all(Object.values(ours).map(({ child }) => child.stop()));
+  await runPrograms(t, app);
+  await t.test("a call keeps its trace with OpenTelemetry's SDK 2", async () => {
+    await app.run([process.execPath, 'traced-call.mjs']);
+  });
+}
+
+async function useKeyv(t: TestContext, app: App, ours: Trio): Promise<void> {
+  await t.test(
+    '@nestjs/cache-manager shares pages and entries through the Keyv store',
+    async () => {
+      const { a, b } = ours;
+      assert.equal(await a.do('cache.page'), 'rendered by a');
+      await b.reaches('rendered by a', 'cache.get', '/page');
+      assert.equal(await b.do('cache.page'), 'rendered by a');
+      await a.do('cache.set', 'brief', { n: 1 }, 300);
+      await b.reaches(undefined, 'cache.get', 'brief');
+      await b.do('cache.delete', '/page');
+      await a.reaches(undefined, 'cache.get', '/page');
+      assert.equal(await b.do('cache.page'), 'rendered by b');
+      await a.reaches('rendered by b', 'cache.get', '/page');
+      await a.do('cache.clear');
+      await b.reaches(undefined, 'cache.get', '/page');
+    },
+  );
+  await t.test(
+    "wrap() of Nest's cache loads a value once for all replicas, and iterator() lists it",
+    async () => {
+      const { a, b } = ours;
+      assert.deepEqual(await a.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
+      await b.reaches(['user:1'], 'cache.keys');
+      for (const each of [a, b])
+        assert.deepEqual(await each.do('cache.wrap', 'user:1'), { loadedBy: 'a' });
+    },
+  );
+  await t.test('the Keyv store passes @keyv/test-suite', async (t) => {
+    const output = await app.run([
+      'node_modules/.bin/vitest',
+      'run',
+      'keyv.spec.ts',
+      '--testTimeout=60000',
+    ]);
+    t.diagnostic(/\d+ passed .*\n +Start/.exec(output)?.[0].split('\n')[0] ?? assert.fail(output));
+  });
 }

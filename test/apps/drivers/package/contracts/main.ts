@@ -16,6 +16,11 @@ async function playOn(name: TransportName, play: Contract['play']): Promise<unkn
 
 for (const { name, play, answer, difference } of [...HANDLERS, ...ENHANCERS, ...SHUTDOWNS]) {
   await test(name, { timeout: 60_000 }, async (t) => {
+    // Nest's own transports behave differently in its earlier version, so that one runs without them.
+    if (process.env['REDIS_PORT'] === undefined) {
+      assert.deepEqual(await playOn('networkdb', play), answer);
+      return;
+    }
     const names = ['networkdb', 'redis', 'nats'] as const;
     const [networkdb, redis, nats] = await Promise.all(names.map((each) => playOn(each, play)));
     const { reason, ...others } = difference ?? {};
