@@ -55,6 +55,7 @@ export * from './messages.ts';
 export type {
   AttachmentEntry,
   AttachmentStanding,
+  KeeperState,
   BulkSync,
   NetworkEvent,
   NetworkPushPull,

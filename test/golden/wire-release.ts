@@ -195,6 +195,8 @@ function addExtensions(add: Add): void {
   add('nodeEvent', { kind: 'join', ...n1, missedLeave: 'n2' });
   add('networkEvent', { kind: 'join', ...attachment, holdsLasting: true, file: 'own' });
   add('networkEvent', { kind: 'leave', ...attachment, forgets: true });
+  add('networkEvent', { kind: 'leave', ...attachment, forgets: true, wipedUpTo: date });
+  add('networkEvent', { kind: 'join', ...attachment, holdsLasting: true, keeps: 'live' });
   const created = { createId: 2 ** 40, absentSince: date - 3 };
   add('tableEvent', { ...write, value: utf8('v'), residualReapSeconds: 0, ...created });
   const holder = { node: 'n2', host: '10.0.0.2', port: 7946, networks: [], keptSeconds: 600 };

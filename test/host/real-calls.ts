@@ -37,10 +37,11 @@ function alone(run: (network: Network, db: NetworkDB) => Promise<unknown>): () =
 }
 
 export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
-  'NetworkDB.create NetworkDB.joinNetwork NetworkDB.rotateKey RingKeys.status NetworkDB.leave NetworkDB.close NetworkDB.[Symbol.asyncDispose]':
+  'NetworkDB.create NetworkDB.joinNetwork NetworkDB.rotateKey RingKeys.status NetworkDB.forget NetworkDB.leave NetworkDB.close NetworkDB.[Symbol.asyncDispose]':
     alone(async (_, db) => {
       await db.rotateKey({ revoke: false });
       await db.keyring.status({ key: KEY });
+      await db.forget('nobody').catch(() => undefined);
       await db.leave();
       await db.close();
     }),

@@ -7,7 +7,8 @@ import type { Member } from './member.ts';
 import { deployWhileIdle, moveDuringFaults } from './moves.ts';
 import type { Episode } from './plan.ts';
 import type { Platform } from './platform.ts';
-import { HUB, WORKER } from './platform.ts';
+import { HUB, OUTLASTED_MS, WORKER } from './platform.ts';
+import { loseHosts } from './losses.ts';
 
 /* What happens to services and tenants. Each episode starts with members that agree, so any can be left out. */
 
@@ -27,6 +28,7 @@ export const EPISODES: Readonly<
   bounce: moveDuringFaults,
   blackout: deployWhileIdle,
   isolate: claimApart,
+  vanish: loseHosts,
 
   /** New tenants arrive. */
   async enter(platform, _, dice) {
@@ -114,7 +116,9 @@ export const EPISODES: Readonly<
     const fresh = await Promise.all([HUB, HUB, HUB].map((service) => platform.start(service)));
     await platform.join(fresh, platform.tenants);
     await platform.end(last, 'stop');
-    await platform.end(dice.oneOf(fresh), dice.oneOf(['stop', 'crash'] as const));
+    const [surplus, how] = [dice.oneOf(fresh), dice.oneOf(['stop', 'crash'] as const)];
+    await platform.end(surplus, how);
+    if (how === 'crash') await platform.world.sleep(OUTLASTED_MS);
   },
 
   /** The only replica of a service freezes, and a deploy replaces it. The others carry on. */

@@ -2,6 +2,7 @@ import type { Network, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import type { Release } from '../../../testkit/released-program.ts';
+import { TODAY } from '../../../testkit/released-program.ts';
 
 /** The lasting entries of a network. */
 export type Contents = Map<string, string>;
@@ -65,11 +66,19 @@ export class Member {
     this.on(network).leave({ forget: true });
   }
 
-  /** How many entries it stores that belong to none of its networks. */
+  /** The largest networks that it keeps. */
+  keptNetworks(): string[] {
+    return this.node.db.stats().tables.kept.largest.map(({ network }) => network);
+  }
+
+  /** How many entries it stores that belong to none of its networks, nor to those that it keeps. */
   countLeftovers(): number {
     const { db } = this.node;
     const sizes = db.networks().flatMap((name) => [...this.on(name).tables().values()]);
-    return db.stats().tables.limits.maxEntries.used - sizes.reduce((sum, size) => sum + size, 0);
+    const { kept, limits } = db.stats().tables;
+    // A member of the last release is no keeper of a network that has members.
+    const keptCount = this.release === TODAY ? kept.entries : 0;
+    return limits.maxEntries.used - keptCount - sizes.reduce((sum, size) => sum + size, 0);
   }
 
   /** Keeps `watched` up to date until the process ends. */

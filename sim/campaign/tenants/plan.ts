@@ -20,12 +20,13 @@ const EPISODES = [
   'bounce',
   'blackout',
   'isolate',
+  'vanish',
 ] as const satisfies StepKind[];
 
 export type Episode = (typeof EPISODES)[number];
 
-/** The episode of `claims.ts`, which needs today's release. It comes last, with the draws of the first. */
-const LAST: Episode = 'isolate';
+/** The episodes that need today's release. They come last, with the draws of the first. */
+const LAST: readonly Episode[] = ['isolate', 'vanish'];
 
 /** The tenants at the start, which seeds take in turn. With 200, a deploy's joins exceed the connections that a member accepts. */
 const TENANTS = [40, 200, 100];
@@ -57,7 +58,7 @@ export function tenantsPlanOf(
   const turn =
     drawn.variant.isAllTenants === true ? drawn.seed - 1 : Math.floor(drawn.seed / TENANTS_EVERY);
   const { releases } = drawn.variant;
-  const episodes = EPISODES.filter((it) => it !== LAST);
+  const episodes = EPISODES.filter((it) => !LAST.includes(it));
   const unplayed = [...episodes];
   const steps = episodes.map((_, id): Step => {
     const [kind] = unplayed.splice(below(unplayed.length), 1) as [Episode];
@@ -66,7 +67,7 @@ export function tenantsPlanOf(
     return { id, kind, node: below(60), other: below(60), key: below(1 << 16), ms };
   });
   if (releases === 'today' || releases === 'mixed')
-    steps.push({ ...(steps[0] as Step), id: steps.length, kind: LAST });
+    for (const kind of LAST) steps.push({ ...(steps[0] as Step), id: steps.length, kind });
   const faults = [
     ...drawn.faults.filter((fault) => LINK_FAULTS.includes(fault)),
     ...new Set(steps.flatMap((step) => faultOf(step) ?? [])),

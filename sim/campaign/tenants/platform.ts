@@ -18,6 +18,7 @@ import { Member } from './member.ts';
  *   parked      a network that was left without it returns from the tables file
  *   moves       a tenant's next member has its entries, whenever the last one left, and whatever fault or deploy came
  *               between. If that one forgot them beside a joiner, a warning may say that they are lost
+ *   losses      while one host is lost at a time, no flushed write is lost, no delete is undone, and no join waits for long
  *   wipes       a network that its last member forgot is empty for the next
  *   claims      the writer of a `create()` that loses is told once, also if it has left the network, and nobody else is
  *   leavers     no message with `afterWrites` waits for a member that has left its network
@@ -31,6 +32,7 @@ export const TENANT_PROMISES = [
   'forgotten',
   'parked',
   'moves',
+  'losses',
   'wipes',
   'claims',
   'leavers',
@@ -41,6 +43,9 @@ type Promised = (typeof TENANT_PROMISES)[number];
 
 /** The services that join tenants' networks. Their replicas have tables files. */
 export const [HUB, WORKER] = ['hub', 'worker'] as const;
+
+/** After this long a lost member no longer counts, so that the last living one can wipe a network. */
+export const OUTLASTED_MS = 150_000;
 
 /** Lists every process that should run, as a headless service of Kubernetes does. */
 const SEEDS = 'cluster.internal';
@@ -182,6 +187,8 @@ export class Platform {
         if (unseen !== null)
           this.breach('wildcard', `on ${network}, the watch of ${member.name} ${unseen}`);
       }
+      const idle = member.keptNetworks().find((it) => member.node.db.peers(it).length === 0);
+      if (idle !== undefined) this.breach('forgotten', `${member.name} keeps ${idle}`);
       const leftovers = member.countLeftovers();
       if (leftovers > 0)
         this.breach('forgotten', `${member.name} holds ${leftovers} entries of left networks`);

@@ -1,5 +1,5 @@
 import type { NetworkDB } from '../../networkdb/index.ts';
-import { Validator } from '../../runtime/index.ts';
+import { StateError, Validator } from '../../runtime/index.ts';
 import type { HttpRequest, HttpServer } from '../../runtime/node/websocket/index.ts';
 import { serveWebSockets } from '../../runtime/node/websocket/index.ts';
 import { isHeartbeat, isWeight, MAX_URL } from './directory.ts';
@@ -47,6 +47,10 @@ export async function serveAgents<State = unknown>(
   const { server, path = url.pathname } = options;
   const origins = [...(options.origins ?? [originOf(url)])];
   const copy = { ...options };
+  if (db.network(NETWORK) !== undefined)
+    throw new StateError('ERR_NETWORK_JOINED', 'this node serves agents already', {
+      network: NETWORK,
+    });
   // A gateway writes no defaults, so it need not be ready, and can take agents while a seed is silent.
   const network = await db.joinNetwork(NETWORK, { waitForSync: false });
   await network.synced;

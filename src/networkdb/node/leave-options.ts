@@ -4,8 +4,8 @@ import { isNear } from '../../runtime/index.ts';
 /** Options of {@link Network.leave}. */
 export interface LeaveOptions {
   /**
-   * Whether to drop the network's lasting entries at once, also from the tables file, instead of keeping them until
-   * another member has them. Members that stay keep theirs. If none stays, this wipes the network.
+   * Whether to drop the network's lasting entries at once, also from the tables file, instead of staying
+   * their keeper. Members that stay keep theirs. If none stays, this wipes the network, also on its keepers.
    *
    * @defaultValue false
    */

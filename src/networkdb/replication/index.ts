@@ -3,7 +3,7 @@
  */
 
 export type { WriteConflict } from './conflicts/conflicts.ts';
-export type { Confirmations } from './flush/confirmations.ts';
+export type { Confirmation, Confirmations } from './flush/confirmations.ts';
 export type { FlushOptions, FlushResult } from './flush/flush.ts';
 export { flush } from './flush/flush.ts';
 export type { FlusherSide } from './flush/join-barrier/flusher.ts';
@@ -14,9 +14,15 @@ export { replay } from './inbound/handlers.ts';
 export type { Inbound } from './inbound/inbound.ts';
 export type { UnknownMembers } from './inbound/unknown-members.ts';
 export type { Departure } from './leave/departure.ts';
-export { lastingChecksum } from './leave/final-copy.ts';
+export { isInformed } from './leave/departure.ts';
+export { lastingChecksum, lastingGroups } from './leave/final-copy.ts';
+export { passOnLastWrites } from './leave/passing-on.ts';
 export { Transfer } from './leave/transfer.ts';
-export { handOver, hasJoiner, lastingNetworks } from './leave/hand-over.ts';
+export type { LastResort } from './leave/hand-over.ts';
+export { bystandersOf } from './leave/bystanders.ts';
+export type { FrozenCopies } from './leave/v2/frozen-copies.ts';
+export type { KeeperHooks } from './keeper-hooks.ts';
+export { handOver, hasJoiner, lastingNetworks, reportLoss } from './leave/hand-over.ts';
 export type { Writer, WritersPolicy } from './local-writes/writer.ts';
 export { Reaper } from './reaper.ts';
 export type { Converged } from './repair/convergence.ts';

@@ -12,7 +12,7 @@ import { FlusherSide } from './flush/join-barrier/flusher.ts';
 import { QuorumSize } from './flush/quorum-size.ts';
 import { Saves } from './flush/saves.ts';
 import { WriteGates } from './flush/write-gates.ts';
-import { handleDeposit } from './inbound/deposits.ts';
+import { handleDeposit } from './leave/v2/deposits.ts';
 import { EarlyEvents } from './inbound/early-events.ts';
 import { EndedEpochs } from './inbound/ended-epochs.ts';
 import { handleTableEvent } from './inbound/handlers.ts';
@@ -20,7 +20,10 @@ import type { HandlerParts } from './inbound/handlers.ts';
 import { Inbound } from './inbound/inbound.ts';
 import { WriteReceiver } from './inbound/receiver.ts';
 import { UnknownMembers } from './inbound/unknown-members.ts';
-import { LeftNetworks } from './leave/left-networks.ts';
+import type { KeeperHooks } from './keeper-hooks.ts';
+import { KeeperWaits } from './flush/keeper-waits.ts';
+import { Departures } from './leave/departures.ts';
+import { FrozenCopies } from './leave/v2/frozen-copies.ts';
 import { Writer } from './local-writes/writer.ts';
 import { ConvergenceMonitor } from './repair/convergence.ts';
 import { RepairScheduler } from './repair/scheduler.ts';
@@ -52,7 +55,9 @@ export abstract class Replication {
   readonly confirmations: Confirmations;
   readonly saves: Saves;
   readonly joinBarrier: FlusherSide;
-  readonly leftNetworks: LeftNetworks;
+  readonly keeperWaits: KeeperWaits;
+  readonly departures: Departures;
+  readonly frozen: FrozenCopies;
   readonly presence: PresencePolls;
   readonly gates: WriteGates;
   readonly clusterGossip: ClusterGossip;
@@ -68,6 +73,7 @@ export abstract class Replication {
   readonly unknown: UnknownMembers;
   readonly returning: ReturningOwners;
   readonly rounds: SyncRounds;
+  abstract readonly keepers: KeeperHooks;
   abstract readonly channels: HandlerParts['channels'];
 
   constructor(state: TableContext) {
@@ -88,9 +94,11 @@ export abstract class Replication {
     this.joinBarrier = new FlusherSide(state, this.links, this.confirmations);
     this.gates = new WriteGates(state, this.router, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
-    this.leftNetworks = new LeftNetworks(state, this, this.clusterGossip);
-    this.leftNetworks.onHandedOver = (network) => this.heardOfHandOver(network);
-    this.presence = new PresencePolls(state, (network) => this.leftNetworks.offerRestored(network));
+    this.keeperWaits = new KeeperWaits(state, this);
+    this.departures = new Departures(state, this.router, this.clusterGossip);
+    this.frozen = new FrozenCopies(state, this, this.clusterGossip, this.departures);
+    this.departures.onHandedOver = (network) => this.heardOfHandOver(network);
+    this.presence = new PresencePolls(state, (network) => this.keepers.wake(network));
     this.writer = new Writer(state, this.router);
     this.early = new EarlyEvents(state);
     this.endedEpochs = new EndedEpochs(state);
@@ -118,10 +126,11 @@ export abstract class Replication {
       fullSize: (network) => this.quorumSize.sizeToReport(network),
       onHandOver: (network, ...handOver) => this.heardFromSender(network, ...handOver),
       deposit: (...deposit) => handleDeposit(this, ...deposit),
+      keepers: () => this.keepers,
       onLostCreate: (notice) => this.creators.told(notice),
       onComplete: (network, isOld) => {
         this.heardOfCompletion(network, isOld);
-        this.leftNetworks.heardOfCompletion(network, isOld);
+        this.frozen.heardOfCompletion(network, isOld);
       },
     });
     this.rounds = new SyncRounds(this);

@@ -2,7 +2,7 @@ import type { TableLimits } from '../config.ts';
 import type { TableWarnings } from '../warnings.ts';
 
 /** The limits on what peers send. */
-type PeerLimit = Exclude<keyof TableLimits, 'maxBytes'>;
+type PeerLimit = Exclude<keyof TableLimits, 'maxBytes' | 'maxKeptBytes'>;
 
 /** Reports limits that are reached. */
 export class LimitWarnings {

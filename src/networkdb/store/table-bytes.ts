@@ -38,6 +38,14 @@ export class TableBytes {
     this.live += bytes;
   }
 
+  /** The bytes of live entries in some keyspaces. */
+  of(keyspaces: readonly Keyspace[]): number {
+    let total = 0;
+    for (const keyspace of keyspaces)
+      for (const bytes of this.#byKeyspace.get(keyspace)?.values() ?? []) total += bytes;
+    return total;
+  }
+
   /** The bytes of live entries in each table of a network. */
   byTable(network: string): ReadonlyMap<string, number> {
     const totals = new Map<string, number>();

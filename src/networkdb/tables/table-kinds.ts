@@ -66,7 +66,12 @@ export class TableKinds {
   #keyspaceWithEntries(network: string, table: string, except?: Keyspace): Keyspace | undefined {
     const { store } = this.#state;
     return keyspacesOf(network).find(
-      (keyspace) => keyspace !== except && store.visibleCount(keyspace, table) > 0,
+      (keyspace) =>
+        keyspace !== except &&
+        store
+          .presentGroups(keyspace)
+          .values()
+          .some((it) => it.liveCounts.has(table)),
     );
   }
 

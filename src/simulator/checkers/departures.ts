@@ -139,7 +139,9 @@ export class Departures {
     if (!this.#announced.has(announcedId(fact))) {
       fail(fact, `${node} has not announced that it has ${state} ${network} at time ${time}`);
     }
-    if (held !== undefined && held.time >= time) {
+    // A relay of 2.0 drops the mark of a keeper, which the original restores.
+    const isRestored = held?.time === time && held.isKeeper !== true && fact.isKeeper === true;
+    if (held !== undefined && held.time >= time && !isRestored) {
       fail(fact, `attachment times only rise, and the last was ${held.time}`);
     }
   }

@@ -115,6 +115,8 @@ export interface AttachmentFact extends AtOwn {
   readonly node: string;
   readonly network: string;
   readonly state: 'joined' | 'left' | 'forgotten';
+  /** Set if the node has left as a member, but is a keeper. */
+  readonly isKeeper?: true;
   /** Lamport time of the announcement. */
   readonly time: number;
   /** Whether this is the process's own announcement. */

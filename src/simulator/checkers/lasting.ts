@@ -20,7 +20,12 @@ export class LastingChecker implements Checker {
 
   see(fact: Fact): void {
     if (fact.kind === 'end') this.#held.delete(fact.life);
-    else if (fact.kind === 'attachment' && fact.isOwn && fact.state === 'left') {
+    else if (
+      fact.kind === 'attachment' &&
+      fact.isOwn &&
+      fact.state === 'left' &&
+      fact.isKeeper !== true
+    ) {
       this.#held.get(fact.life)?.delete(fact.network);
     } else if (fact.kind === 'lasting') this.#changed(fact);
   }

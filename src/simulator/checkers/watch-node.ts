@@ -11,6 +11,7 @@ import {
   inspect,
   isExpiring,
   isLasting,
+  isReplicated,
   networkOf,
   resolveNetworkDBConfig,
 } from '../../networkdb/index.ts';
@@ -49,11 +50,24 @@ export function watchNode(
   const attachment = (
     node: string,
     network: string,
-    attached: { readonly time: number; readonly isLeaving: boolean } | null,
+    attached: {
+      readonly time: number;
+      readonly isLeaving: boolean;
+      readonly keeps?: unknown;
+    } | null,
   ): Omit<AttachmentFact, 'isOwn'> => {
     const { time, isLeaving } = attached ?? { time: 0, isLeaving: false };
-    const state = attached === null ? 'forgotten' : isLeaving ? 'left' : 'joined';
-    return { kind: 'attachment', ...at(), node, network, state, time };
+    const isKeeper = attached?.keeps !== undefined;
+    const state = attached === null ? 'forgotten' : isLeaving || isKeeper ? 'left' : 'joined';
+    return {
+      kind: 'attachment',
+      ...at(),
+      node,
+      network,
+      state,
+      time,
+      ...(isKeeper && { isKeeper }),
+    };
   };
   const lasting = (entry: StoredEntry, isForgotten: boolean): LastingFact => {
     const network = networkOf(entry.keyspace);
@@ -69,7 +83,7 @@ export function watchNode(
       ...more,
       held: () => {
         const stored = checksums.store?.get(entry.keyspace, entry.table, entry.key);
-        if (stored?.group.state !== 'present') return 'nothing';
+        if (stored === undefined || !isReplicated(stored.group)) return 'nothing';
         // Any other replacement is reported as a newer fact.
         return stored === entry ? 'all' : 'stub';
       },
@@ -129,10 +143,10 @@ export function watchNode(
       },
       groupChanged: ({ keyspace: network, owner, state, entries }: OwnerGroup) => {
         checksums.changed(network);
-        if (!isLasting(network))
+        if (state !== 'kept' && !isLasting(network))
           reportOn(network, { kind: 'owner', ...at(), network, owner, state });
         // These entries were kept in a file while the node was off the network.
-        else if (state === 'present')
+        else if (state === 'present' || state === 'kept')
           for (const entry of entries)
             report(isExpiring(network) ? expiring(entry) : lasting(entry, false));
       },

@@ -36,18 +36,25 @@ export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): rea
  * Finds a member that is on a network. If it can, it passes over those that may lack the table, such as one that is
  * still joining.
  *
+ * @param withKept - whether a keeper will do, if the network has no member
  * @throws Failure when none is, or none answers
  */
 export async function findOnNetwork(
   session: Session,
   network: string,
   table = '',
+  withKept = false,
 ): Promise<Holder> {
   let doubtful: Holder | null = null;
   let refusal: string | null = null;
   for (const holder of holdersOf(session)) {
     try {
-      for await (const line of askEntries(session, holder, { network, table, limit: 0 })) {
+      for await (const line of askEntries(session, holder, {
+        network,
+        table,
+        limit: 0,
+        withKept,
+      })) {
         if (line.isHere !== true) continue;
         const isJoining = line.isJoining === true;
         if (!isJoining && line.isSynced === true) return holder;

@@ -1,6 +1,7 @@
 import type { Answered, Status, Survey, Surveyed } from '../survey/index.ts';
 import { answeredOf, isPresent } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
+import { findKeepers } from './keepers.ts';
 
 /**
  * The members of one network, while a command runs. A member that leaves in an orderly way drops out, because it has
@@ -48,7 +49,8 @@ export class Roster {
 
   /** Surveys the cluster again. @throws GossipError if nobody answers */
   async update(): Promise<void> {
-    this.#survey = await this.#cluster.surveyor.survey();
+    const { client, surveyor } = this.#cluster;
+    this.#survey = (await findKeepers(client, await surveyor.survey(), [this.#network])).survey;
     const staying = this.staying();
     for (const name of this.#members.keys()) if (!staying.has(name)) this.#members.delete(name);
     this.#addAnswered();

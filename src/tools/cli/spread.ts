@@ -28,6 +28,7 @@ export interface Spread {
 /**
  * Waits until the other members hold what one member has written.
  *
+ * @param isRestored - whether the writes are a whole backup, which then counts as the network's copy
  * @throws GossipError if the writer does not answer
  */
 export async function awaitSpread(
@@ -35,9 +36,10 @@ export async function awaitSpread(
   roster: Roster,
   writer: Answered,
   network: string,
+  isRestored: boolean,
 ): Promise<Spread> {
   const flush = async (): Promise<FlushLine> =>
-    readFlush((await collect(client.ask(writer.via, { ask: 'flush', network })))[0]);
+    readFlush((await collect(client.ask(writer.via, { ask: 'flush', network, isRestored })))[0]);
   const startedAt = client.now();
   let due = roster.members.map(({ name }) => name);
   let { holders, missing } = await flush();

@@ -29,7 +29,7 @@ interface Counts {
   readonly rows: readonly TableCount[];
   /** By network: the members that have listed it. */
   readonly networks: ReadonlyMap<string, { readonly names: ReadonlySet<string> }>;
-  /** With `withKept`, by network without members: a failed member that held its lasting entries. */
+  /** With `withKept`, by network without a live holder: a failed member that held its lasting entries. */
   readonly failedHolders: ReadonlyMap<string, string>;
   readonly failures: readonly string[];
 }

@@ -8,6 +8,7 @@ import {
   decodeDirectPacket,
   decodeGossip,
   decodeJoinNote,
+  decodeKeepRequest,
   decodeNetworkEvent,
   decodeNetworkPushPull,
   decodeNodeEvent,
@@ -18,6 +19,7 @@ import {
   encodeComparison,
   encodeCompoundMessage,
   encodeDirectPacket,
+  encodeKeepRequest,
   encodeNetworkEvent,
   encodeFailedMembers,
   encodeNetworkPushPull,
@@ -216,6 +218,13 @@ export function tableTargets(): FuzzTarget[] {
       ),
       run: decodeWriteAck,
       bound: { perByte: 200, base: 2048 },
+    },
+    {
+      name: 'request to keep a network',
+      seeds: [true, false].map((isLast) =>
+        encodeKeepRequest({ isLast, entries: 3, bytes: 70_000 }),
+      ),
+      run: decodeKeepRequest,
     },
     {
       name: 'capabilities',

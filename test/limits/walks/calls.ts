@@ -43,7 +43,7 @@ function crowd(config: NetworkDBOptions, told: RegExp): Walk {
 }
 
 /** Every member joins three more networks, where one more fits. When they leave the first two, the third must work. */
-function networks(name: 'maxNetworks' | 'maxNetworksPerNode'): Walk {
+function networks(name: 'maxNetworks'): Walk {
   return {
     of: name,
     config: { limits: { [name]: 2 } },
@@ -225,7 +225,10 @@ export const CALLS: Walks = {
   ],
   'networks; those of one peer': [
     networks('maxNetworks'),
-    networks('maxNetworksPerNode'),
+    {
+      ...refused('maxNetworksPerNode', /^ERR_TABLES_FULL/, ({ a }) => a.node.db.joinNetwork('x')),
+      config: { limits: { maxNetworksPerNode: 1 } },
+    },
     DESERTED_NETWORKS,
   ],
   nodes: [crowd({ limits: { maxNodes: 4 } }, /^WARN_LIMIT limits.maxNodes/)],

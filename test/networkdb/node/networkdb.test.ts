@@ -277,7 +277,7 @@ slow('joinNetwork waits for the tables, and rejects on abort or if already joine
   await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
   const network = await cluster.settle(late.db.joinNetwork('prod'));
   assert.equal([...network.table('services', json<Service>()).entries()].length, 500);
-  await assert.rejects(late.db.joinNetwork('prod'), { code: 'ERR_NETWORK_JOINED' });
+  assert.equal(await late.db.joinNetwork('prod', { waitForSync: false }), late.db.network('prod'));
 
   const aborted = late.db.joinNetwork('other', {
     signal: AbortSignal.abort(new Error('enough')),

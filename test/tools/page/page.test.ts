@@ -212,7 +212,12 @@ test('the page names the entries that a member keeps of a network that it has le
   network.table('t', json(), { lifetime: 'network' }).set('k', 1);
   network.leave();
   const { notes } = await viewOf(shop, pageOf(shop.node(1).db));
-  assert.deepEqual(notes, ['d2 keeps 1 lasting entry of a network that it is not on: tenant (1)']);
+  assert.deepEqual(
+    notes,
+    ['d1', 'd2'].map(
+      (it) => `${it} keeps 1 lasting entry of a network that it is not on: tenant (1)`,
+    ),
+  );
   await shop.close();
 });
 

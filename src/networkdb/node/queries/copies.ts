@@ -18,8 +18,14 @@ import { walk } from './walk.ts';
 type Context = Uses<'attachments' | 'clock' | 'store'>;
 
 /** The lines of `tables` for the networks that this node is not on. One with only deletes has no tables. */
-export function* keptTableLines({ store }: Context): Generator<TableLine, void> {
-  for (const { keyspace, liveCounts } of [...store.hiddenGroups()]) {
+export function* keptTableLines({ attachments, store }: Context): Generator<TableLine, void> {
+  const whole = [...attachments.keptNetworks].filter(
+    (it) => attachments.own(it)?.hasCopy === true || attachments.holderCount(it) === 1,
+  );
+  const kept = whole
+    .flatMap((it) => keyspacesFor(it, 'network'))
+    .flatMap((it) => store.groupsOf(it));
+  for (const { keyspace, liveCounts } of [...store.hiddenGroups(), ...kept]) {
     if (!isLasting(keyspace)) continue;
     const [network, expires] = [networkOf(keyspace), isExpiring(keyspace)];
     yield { network, members: 0 };
@@ -44,7 +50,7 @@ export async function copyChecksumLines(
   query: Query,
   signal: AbortSignal,
 ): Promise<SumLine[]> {
-  const own = state.attachments.joined(String(query['network']));
+  const own = state.attachments.held(String(query['network']));
   const sum = emptyChecksum();
   await walk({ clock: state.clock, signal }, storedIn(state, query), (entry) => {
     addChecksum(sum, entry);
@@ -61,7 +67,10 @@ export async function copyChecksumLines(
  */
 function* storedIn(state: Context, query: Query): Generator<StoredEntry, void> {
   const network = String(query['network']);
-  const own = query['isKept'] === true ? undefined : state.attachments.requireJoined(network);
+  const own =
+    query['isKept'] === true
+      ? state.attachments.held(network)
+      : state.attachments.requireHeld(network);
   const joinTime = query['joinTime'] ?? own?.joinTime;
   const [group] = keyspacesFor(network, 'network').flatMap((it) => state.store.groupsOf(it));
   const requireSameEpoch = (): void => {

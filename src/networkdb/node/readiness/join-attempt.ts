@@ -16,6 +16,7 @@ import type { StandingParts } from './standing-parts.ts';
 import { readySourcesOf, sourcesOf } from './standing-parts.ts';
 import type { Need } from './table-fetch.ts';
 import { TableFetch } from './table-fetch.ts';
+import { doubtOfKeepers } from './kept-copies.ts';
 
 /*
  * A node with a copy of the tables is ready, unless it got that on the smaller side of a partition (`smaller-side.ts`).
@@ -202,7 +203,7 @@ export class JoinAttempt {
     if (state.options.silentSeeds === 'ignore') return undefined;
     if (this.#join.copy.isLatest)
       return this.#own.hasCopy === true
-        ? undefined
+        ? doubtOfKeepers(state, this.#own)
         : silentHolders.besideFile(this.#own.network).doubt;
     const blockers = givenUp.size === 0 ? [] : this.#blockers(false, true);
     const ofSeeds = blockers.find((it) => isUnlimited(it) && givenUp.has(it.text));

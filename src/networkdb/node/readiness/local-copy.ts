@@ -61,6 +61,13 @@ export class LocalCopy {
     this.#own.isCopyOutdated = isOutdated;
   }
 
+  /** Notes that a keeper has sent a whole copy, which a silent holder may have changed since. */
+  receivedOld(): void {
+    if (this.isLatest) return;
+    this.received();
+    this.#own.isCopyOutdated = true;
+  }
+
   /** Finds a copy that has arrived unannounced. @param ready - the other members that are ready */
   review(ready: () => readonly string[]): void {
     const { options, replica } = this.#state;

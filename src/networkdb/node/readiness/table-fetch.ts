@@ -75,8 +75,9 @@ export class TableFetch {
   }
 
   /** Records the result of a sync with all members. */
-  synced({ asked, readySources }: JoinResult): void {
+  synced({ asked, readySources, silent }: JoinResult): void {
     for (const member of asked) this.#asked.add(member);
+    for (const member of asked) if (!silent.includes(member)) this.#gotTables(member);
     for (const member of readySources) this.#gotReadyTables(member);
   }
 
@@ -88,6 +89,14 @@ export class TableFetch {
   /** Notes that a member which has left the network has begun or finished its hand-over. */
   heardOfHandOver(): void {
     this.#followsHandOver = true;
+  }
+
+  /** Notes that this node was handed a whole and current copy. That is all that a keeper could send. */
+  heardOfCompletion(): void {
+    const { attachments } = this.#parts.state;
+    const sources = this.readyMembers();
+    if (sources.every((it) => attachments.isKeeper(this.#own.network, it)))
+      for (const keeper of sources) this.#gotReadyTables(keeper);
   }
 
   /** Notes whether some member in reach has the tables now. */
@@ -119,6 +128,7 @@ export class TableFetch {
       this.#request = { name: hasSent ? 'idle' : 'backedOff' };
       this.#asked.add(member);
       if (hasSent) this.#own.hasMetPeers = true;
+      if (hasSent) this.#gotTables(member);
       // Check again that the member is ready. Its answer includes its attachment, which may show that it is still
       // joining.
       if (hasSent && wasReady && state.attachments.isReady(network, member))
@@ -154,6 +164,11 @@ export class TableFetch {
     if (!isSynced || this.#request.name === 'running' || this.#parts.isSyncing(network)) return;
     this.#followsHandOver = false;
     this.#asked.clear();
+  }
+
+  #gotTables(member: string): void {
+    if (this.#parts.state.attachments.peer(member, this.#own.network)?.keeps === 'old')
+      this.#copy.receivedOld();
   }
 
   #gotReadyTables(member: string): void {

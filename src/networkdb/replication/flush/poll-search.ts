@@ -19,6 +19,7 @@ import type { PollQuery } from './poll-query.ts';
 import { queryBytes } from './poll-query.ts';
 import type { SnapshotRange } from './reconcile-ranges.ts';
 import { checksumOf, lastOf, narrow } from './reconcile-ranges.ts';
+import { isReplicated } from '../../store/entry.ts';
 
 /*
  * Does in packets what a reconciliation does over a link (`reconcile.ts`), for a polled member whose checksums differ
@@ -150,7 +151,7 @@ export class PollSearch {
     const before = hash > 0 ? { time, hash: hash - 1 } : { ...LAST_POSITION, time: time - 1 };
     const range = { keyspace, after: { owner, ...before }, upTo: { owner, time, hash } };
     if (!isCarried) return { ...range, checksum: entry };
-    const isShown = entry.isCounted && entry.group.state === 'present';
+    const isShown = entry.isCounted && isReplicated(entry.group);
     const event = currentWrite(this.#state, entry, clock.now())?.message;
     return { ...range, checksum: isShown ? entry : null, event };
   }

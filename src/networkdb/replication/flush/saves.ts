@@ -15,6 +15,7 @@ import { runSteps, wait, waitForEach } from '../steps.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { LatestWrite } from './latest-writes.ts';
 import { LatestWrites } from './latest-writes.ts';
+import { KEEPER_MS, PROBATION_MS } from './keeper-waits.ts';
 
 /*
  * Makes a flush of lasting writes wait until one tables file has them. That is this node's own file, which syncs while
@@ -62,8 +63,6 @@ const NO_FILE =
 /** How long a file may take before another is asked too. The pause doubles, because the answers may only be far away. */
 const HEDGE_MS = 50;
 const MAX_PAUSE_MS = 400;
-const KEEPER_MS = 500;
-const PROBATION_MS = 60_000;
 
 /** What the flushes of a node have learnt of the other files. */
 interface Experience {

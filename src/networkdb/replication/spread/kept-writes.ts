@@ -2,7 +2,7 @@ import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite, writeOf } from '../../replica/write.ts';
-import { keyspaceOf } from '../../store/keyspaces.ts';
+import { isLasting, keyspaceOf } from '../../store/keyspaces.ts';
 import type { FlushPredictor } from './flush-predictor.ts';
 import type { GossipRing, GossipRings } from './gossip-ring.ts';
 import { NEW_MEMBER_MS } from './gossip-ring.ts';
@@ -74,6 +74,7 @@ export class KeptWrites {
       return this.#fillGaps(network, [only], this.#numbers.kept(network));
     this.#predictor.flushed(network, clock.now());
     const linked = members.filter((name) => this.#links.isUsable(name));
+    const linkedMembers = linked.filter((name) => attachments.isMember(network, name));
     const kept = this.#numbers.takeKept(network);
     const writes = currentWrites(
       this.#state,
@@ -81,7 +82,8 @@ export class KeptWrites {
     );
     for (const write of writes) {
       const ring = this.#rings.of(write.keyspace);
-      if (linked.length === ring.peers.length && this.#routes.linksReplacePackets(ring)) {
+      const linkedCount = isLasting(write.keyspace) ? linked.length : linkedMembers.length;
+      if (linkedCount === ring.peers.length && this.#routes.linksReplacePackets(ring)) {
         this.#routes.inPlaceOfPackets(write, ring);
         continue;
       }
@@ -89,7 +91,8 @@ export class KeptWrites {
       // A member that gets the write over its link drops the later gossip packet as a duplicate, and does not relay
       // it. The members without a working link may then miss the write, so send it to them through a third member.
       for (const member of members) {
-        if (!this.#routes.linkWorks(member, ring)) this.#routes.detour(member, write, ring);
+        if (!this.#routes.linkWorks(member, ring) && ring.peers.includes(member))
+          this.#routes.detour(member, write, ring);
       }
     }
     const forwarded = kept.filter((write) => write.forwarded !== undefined);

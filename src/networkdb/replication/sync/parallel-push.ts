@@ -12,7 +12,9 @@ import { select } from './sync-selection.ts';
  * To avoid that, the joiner sends the request without entries, and pushes the entries in parallel.
  */
 
-type Context = Uses<'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'>;
+type Context = Uses<
+  'attachments' | 'versionVectors' | 'localName' | 'membership' | 'nodes' | 'store'
+>;
 
 type Request = Pick<SyncContent, 'peer' | 'networks' | 'scope' | 'lasting' | 'minRate'>;
 

@@ -93,7 +93,8 @@ export class PresencePolls {
   #answer(network: string, asker: string, time: JoinNote['time']): void {
     const { attachments, localName: node } = this.#state;
     this.#onAsked(network);
-    const members = attachments.own(network)?.isLeaving ? attachments.holders(network) : [];
+    const members =
+      attachments.own(network) && !attachments.joined(network) ? attachments.holders(network) : [];
     const holders = (
       attachments.holderCount(network) > MAX_NAMED ? [] : [...attachments.peers()]
     ).filter((it) => attachments.peer(it, network)?.holdsLasting === true);

@@ -115,6 +115,8 @@ export class SyncRounds {
     const { state } = this.#parts;
     const own = state.attachments.held(network);
     if (own === undefined || node === state.localName) return;
+    // A keeper without a copy has nothing to send, and fetches by itself.
+    if (state.attachments.peer(node, network)?.keeps === 'fetching') return;
     const running = this.#exchanges.get(network);
     if (running !== undefined) return running.add(node);
     if (own.hasMetPeers) return;

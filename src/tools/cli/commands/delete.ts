@@ -10,7 +10,11 @@ export const deleteEntry: Command = {
   run: async (context) => {
     const [network = '', table = '', key = ''] = context.options.words;
     const cluster = await context.session();
-    const actor = new Actor(cluster, await surveyToAct(context.clusterView, [network]), network);
+    const actor = new Actor(
+      cluster,
+      await surveyToAct(cluster, context.clusterView, network),
+      network,
+    );
     return changeEntry(context, actor, { table, key, value: null });
   },
 };

@@ -19,12 +19,18 @@ export const get: Command = {
     if (key !== undefined && prefix !== undefined)
       throw new Failure(EXIT.usage, 'give a key or --prefix, not both');
     const session = await context.session();
-    const holder = await findOnNetwork(session, network, table);
+    const holder = await findOnNetwork(session, network, table, true);
     await context.clusterView.readsFrom(holder);
     const rows = new Spool<Entry>(terminal);
     let entries = 0;
     // A member counts only whole tables, so it could not say how many matches of a prefix its limit has cut off.
-    const about = { network, table, key, ...(prefix !== undefined && { prefix, isWhole: true }) };
+    const about = {
+      network,
+      table,
+      key,
+      withKept: true,
+      ...(prefix !== undefined && { prefix, isWhole: true }),
+    };
     for await (const line of askEntries(session, holder, about)) {
       if (typeof line.key === 'string') rows.add(line as unknown as Entry);
       else if (key === undefined && prefix === undefined) entries = Number(line.entries);

@@ -35,10 +35,16 @@ export interface Backup {
 /** Unlike the entries, the list of tables stays in memory. */
 const MAX_TABLES = 100_000;
 
-/** Reads a backup in UTF-8 or UTF-16, with any line endings. @throws SyntaxError that names a bad line */
+/**
+ * Reads a backup in UTF-8 or UTF-16, with any line endings.
+ *
+ * @param only - the one network to read
+ * @throws SyntaxError that names a bad line
+ */
 export async function readBackup(
   chunks: AsyncIterable<Uint8Array>,
   scratch: Scratch,
+  only?: string,
 ): Promise<Backup> {
   const entries = new Spool(scratch, byPlace);
   const tables = new Map<string, Map<string, BackupTable>>();
@@ -52,7 +58,7 @@ export async function readBackup(
     for await (const { ended, rest } of splitLines(decodePieces(chunks))) {
       for (const part of ended) {
         const entry = reader.read(part);
-        if (entry === null) continue;
+        if (entry === null || (only ?? entry.network) !== entry.network) continue;
         if (isRegistryTable(entry.table)) {
           skipped = tallied(skipped, entry);
           continue;

@@ -1,6 +1,6 @@
 import type { Survey } from '../../survey/index.ts';
 import { counted } from '../../survey/index.ts';
-import { Actor, surveyToAct } from '../actors.ts';
+import { Actor, ONE_GROUP, surveyToAct } from '../actors.ts';
 import type { Backup, Tally } from './backup.ts';
 import { readBackup } from './backup.ts';
 import type { CommandContext } from '../command.ts';
@@ -12,12 +12,19 @@ import { ttlMsOf } from '../options.ts';
 import { tellNotes } from '../output.ts';
 import { isRegistryTable, REGISTRY_ADVICE, registryText } from '../registry-tables.ts';
 import { readSettings } from './settings-file.ts';
+import type { Keeping } from '../keepers.ts';
+import { findKeepers, startKeepers } from '../keepers.ts';
+import { answeredOf, queryNotes } from '../../survey/index.ts';
 
 /* Reads the file of `import`, which is a backup or a plain file of settings. A bad file is refused without a cluster. */
 
 /** The entries of a file, and the cluster that they are for. Close `entries`. */
 export interface ImportFile extends Backup {
   readonly survey: Survey;
+  /** The networks that have no copy, so that the backup becomes theirs. */
+  readonly restored: ReadonlySet<string>;
+  /** The networks that cannot be written, and why. */
+  readonly leftOut: ReadonlyMap<string, string>;
   /** The actor of a network. Each network has one, so that a member's limit for a command holds. */
   readonly actorOf: (network: string) => Actor;
 }
@@ -49,26 +56,77 @@ function checkUsage(options: Options): void {
   const flag = (['allow-empty', 'ttl-ms'] as const).find((name) => flags[name] !== undefined);
   if (flag !== undefined && !isSettingsImport(options))
     throw new Failure(EXIT.usage, `--${flag} is only for a file of settings: ${SETTINGS_USAGE}`);
+  if (flags.network !== undefined && isSettingsImport(options))
+    throw new Failure(
+      EXIT.usage,
+      '--network is only for a backup: networkdb import FILE --network NETWORK',
+    );
   ttlMsOf(options);
 }
 
 async function openBackup(context: CommandContext): Promise<ImportFile> {
   const { options, terminal } = context;
-  const backup = await readBackup(chunksOf(context), terminal).catch((error: unknown) => {
-    const failure = badFile(options, (error as Error).message);
-    if (error instanceof NoBackup)
-      failure.message += `\na backup has one object on each line; for a file of settings, type: ${SETTINGS_USAGE}`;
-    throw failure;
-  });
+  const backup = await readBackup(chunksOf(context), terminal, options.flags.network).catch(
+    (error: unknown) => {
+      const failure = badFile(options, (error as Error).message);
+      if (error instanceof NoBackup)
+        failure.message += `\na backup has one object on each line; for a file of settings, type: ${SETTINGS_USAGE}`;
+      throw failure;
+    },
+  );
   try {
     if (backup.skipped !== null) tellNotes(terminal, [skippedText(backup.skipped)]);
+    const networks = [...backup.tables.keys()];
+    if (options.flags.network !== undefined && networks.length === 0)
+      throw badFile(
+        options,
+        `it has no entries of the network ${JSON.stringify(options.flags.network)}`,
+      );
     const cluster = await context.session();
-    const survey = await surveyToAct(context.clusterView, backup.tables.keys());
-    return { ...backup, survey, actorOf: (network) => new Actor(cluster, survey, network) };
+    const found = await findKeepers(
+      cluster.client,
+      await context.clusterView.survey(ONE_GROUP),
+      networks,
+    );
+    const survey = await startKeepers(cluster.client, found, networks);
+    const rows = Map.groupBy(
+      answeredOf(survey).flatMap(({ status }) => status.networks),
+      ({ network }) => network,
+    );
+    const isSure = queryNotes(survey.members).length === 0 && survey.groups.length <= 1;
+    const lacksCopy = (network: string): boolean =>
+      isSure &&
+      !found.whole.has(network) &&
+      !found.silent.has(network) &&
+      rows.get(network)?.every(({ standing }) => standing === 'joining') === true;
+    const restored = new Set(networks.filter(lacksCopy));
+    const leftOut = new Map(
+      networks.filter((it) => !rows.has(it)).map((it) => [it, whyLeftOut(found, it, isSure)]),
+    );
+    context.clusterView.checkReady(
+      survey,
+      networks.filter((it) => !restored.has(it)),
+    );
+    return {
+      ...backup,
+      survey,
+      restored,
+      leftOut,
+      actorOf: (network) => new Actor(cluster, survey, network),
+    };
   } catch (error) {
     backup.entries.close();
     throw error;
   }
+}
+
+function whyLeftOut({ silent }: Keeping, network: string, isSure: boolean): string {
+  const holder = silent.get(network);
+  if (holder !== undefined)
+    return `the failed member ${holder} may have newer entries: bring it back, or run networkdb forget ${holder}`;
+  return isSure
+    ? 'members of 2.0 can restore only a network that one of them has joined'
+    : 'a member that does not answer may have newer entries';
 }
 
 async function openSettings(context: CommandContext): Promise<ImportFile> {
@@ -80,11 +138,13 @@ async function openSettings(context: CommandContext): Promise<ImportFile> {
     throw badFile(options, (error as Error).message);
   });
   const cluster = await context.session();
-  const survey = await surveyToAct(context.clusterView, [network]);
+  const survey = await surveyToAct(cluster, context.clusterView, network);
   const actor = new Actor(cluster, survey, network);
   return {
     ...(await backupOfSettings(context, actor, table, settings)),
     survey,
+    restored: new Set(),
+    leftOut: new Map(),
     actorOf: () => actor,
   };
 }

@@ -18,12 +18,12 @@ void test('after joinNetwork times out, the network stays joined and its initial
   b.runtime.pause(1_000);
   const late = cluster.settle(a.db.joinNetwork('prod', { timeoutMs: 300 }));
   await assert.rejects(late, { code: 'ERR_TIMEOUT' });
-  await assert.rejects(a.db.joinNetwork('prod'), { code: 'ERR_NETWORK_JOINED' });
+  const again = a.db.joinNetwork('prod');
   const network = a.db.network('prod');
   assert.ok(network);
   assert.equal(a.db.network('prod'), network);
   assert.equal(network.table('t', utf8()).get('k'), undefined);
-  await cluster.settle(network.synced);
+  assert.equal(await cluster.settle(again), network);
   assert.equal(network.table('t', utf8()).get('k'), 'v');
   network.leave();
   assert.equal(a.db.network('prod'), undefined);

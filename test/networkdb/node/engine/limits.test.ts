@@ -137,11 +137,11 @@ test('networks that a node has left do not count towards its limits', () => {
     cluster.clock.runFor(50);
   }
   assert.deepEqual([...warnedOf(a), ...warnedOf(b)], []);
-  for (const name of ['x', 'y', 'z']) a.engine.joinNetwork(name);
+  for (const name of ['x', 'y']) a.engine.joinNetwork(name);
+  assert.throws(() => a.engine.joinNetwork('z'), { code: 'ERR_TABLES_FULL' });
   cluster.clock.runFor(1_000);
   assert.equal(b.engine.state.attachments.populatedNetworks().length, 3);
-  const option = 'limits.maxNetworksPerNode';
-  assert.deepEqual([warnedOf(a), warnedOf(b)], [[option], [option]]);
+  assert.deepEqual([warnedOf(a), warnedOf(b)], [[], []]);
   assert.deepEqual(uses(b).maxNetworksPerNode, { used: 3, allowed: 3 });
   a.kill();
   b.kill();
@@ -189,7 +189,10 @@ const join = (node: string, network: string): Uint8Array =>
 
 /** How each limit is reached at `self`, which is on `prod` with `peer`. */
 const WAYS: Readonly<
-  Record<Exclude<keyof TableLimits, 'maxBytes'>, (self: FakeNode, cluster: FakeCluster) => void>
+  Record<
+    Exclude<keyof TableLimits, 'maxBytes' | 'maxKeptBytes'>,
+    (self: FakeNode, cluster: FakeCluster) => void
+  >
 > = {
   maxEntries: (self) =>
     writes('peer', 3).forEach((event) => self.engine.events.onUserMessage(event)),

@@ -70,7 +70,7 @@ test('a paused service delays no other in production, and they form one cluster 
   });
 });
 
-test('a service waits for a paused one that keeps its entries, and only while that does', async () => {
+test('a service waits for a paused one that keeps its entries, unless it has wiped them', async () => {
   await play(async (world) => {
     const keeper = await readyWorker(world, 'blog');
     await (await readyWorker(world, 'shop')).db.stop();
@@ -79,6 +79,7 @@ test('a service waits for a paused one that keeps its entries, and only while th
     await fresh.ready;
     assert.equal(fresh.flagWhenReady, 'shop');
     assertToldEarly(fresh, /WARN_JOINING.*7946, which .*keeps its entries/);
+    fresh.db.network('shop')?.leave({ forget: true });
     await world.sleep(5_000);
     keeper.process.pause(15_000);
     await fresh.db.close();

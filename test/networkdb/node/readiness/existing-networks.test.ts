@@ -268,7 +268,7 @@ for (const [how, depart] of Object.entries(DEPARTURES)) {
 }
 
 test("a holder that leaves without reaching the new members leaves them waiting, although they have each other's defaults", async () => {
-  await simulate({}, async (world) => {
+  await simulate({ config: { tables: { copies: 1 } } }, async (world) => {
     const holder = await world.spawn();
     const held = await holder.db.joinNetwork('prod');
     const open = (network: Network) => network.table('settings', utf8(), { lifetime: 'network' });

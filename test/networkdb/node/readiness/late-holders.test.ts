@@ -113,7 +113,11 @@ for (const hasMetHolder of [true, false]) {
   slow(`a policy's refusal is not a holder's end beside a service that ${who}`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       await startHolder(world, 1);
-      const { db } = await world.spawn({ host: hostOf(3), join: false });
+      const { db } = await world.spawn({
+        host: hostOf(3),
+        join: false,
+        config: { limits: { maxKeptBytes: 0 } },
+      });
       db.on('warning', () => undefined);
       if (hasMetHolder) await db.join([hostOf(1)]);
       await db.joinNetwork('billing');

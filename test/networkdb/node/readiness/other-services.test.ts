@@ -15,6 +15,8 @@ import { hostOf } from './replicas.ts';
 const OPTIONS: NetworkDBOptions = {
   bindPorts: { from: 7946, to: 7948 },
   dns: { cacheMs: 5_000 },
+  // Otherwise the other service would keep a copy, and answer for a silent replica.
+  limits: { maxKeptBytes: 0 },
   // Only the contact of a seed finds a failed member again, as when many have failed.
   rejoin: { reconnectIntervalMs: false },
 };
@@ -38,7 +40,14 @@ async function start(
   return new Promise((resolve) => {
     const main = async (process: SimProcess): Promise<void> => {
       const { host: bindAddress, runtime } = process;
-      const db = await release.create({ ...OPTIONS, bindAddress, runtime });
+      // The last release keeps no second copies, and has no option for them.
+      const limits = release === NetworkDB ? OPTIONS.limits : {};
+      const db = await release.create({
+        ...OPTIONS,
+        ...(limits && { limits }),
+        bindAddress,
+        runtime,
+      });
       db.on('warning', () => undefined);
       await db.join(['members']).catch(() => undefined);
       const network = await db.joinNetwork(name, { waitForSync: false });

@@ -12,6 +12,8 @@ import { needs } from '../../../support/releases.ts';
 import { slow, smallOr } from '../../../support/slow.ts';
 
 const DAY_MS = 86_400_000;
+/** Otherwise a keeper would answer for the silent holder. */
+const ONE_COPY = { tables: { copies: 1 } } as const;
 const AT_ONCE = { waitForSync: false } as const;
 const policies = (network: Network) => network.table('policies', utf8(), { lifetime: 'network' });
 
@@ -23,7 +25,7 @@ async function withSilentHolder(
 ): Promise<void> {
   await simulate({ seed: 1, nodes: 2, maxVirtualMs: 2 * DAY_MS }, async (world) => {
     world.createDb = createDb;
-    const holder = await world.spawn({ name: 'holder' });
+    const holder = await world.spawn({ name: 'holder', config: createDb ? {} : ONE_COPY });
     world.createDb = undefined;
     for (const { db } of world.nodes) db.on('warning', () => undefined);
     for (const { db } of world.nodes) await db.joinNetwork('hosts');
@@ -51,7 +53,11 @@ test('a join waits for a silent holder that is newer than its answer from DNS', 
     const start = async (at: number): Promise<SimNode> => {
       const hosts = Array.from({ length: at }, (_, n) => `10.0.1.${n + 1}`);
       world.names.set('members', hosts);
-      const node = await world.spawn({ host: hosts.at(-1)!, join: at > 1 && ['members'] });
+      const node = await world.spawn({
+        host: hosts.at(-1)!,
+        join: at > 1 && ['members'],
+        config: ONE_COPY,
+      });
       node.db.on('warning', () => undefined);
       await node.db.joinNetwork('hosts');
       return node;
@@ -65,8 +71,8 @@ test('a join waits for a silent holder that is newer than its answer from DNS', 
 });
 
 for (const [what, config, silentMs] of [
-  ['the file of a holder', { tables: { file: '/tables' } }, 200_000],
-  ['a holder that has just failed, and', {}, 0],
+  ['the file of a holder', { tables: { file: '/tables', copies: 1 } }, 200_000],
+  ['a holder that has just failed, and', ONE_COPY, 0],
 ] as const) {
   slow(`a join waits for ${what} that DNS has dropped`, async () => {
     await simulate({ seed: 1 }, async (world) => {
@@ -101,7 +107,7 @@ test('a joiner that has missed the news of the entries hears of their silent hol
     [false, 0],
     [false, 15_000],
   ] as const)
-    await simulate({ seed: 1, nodes: 4, checks: true }, async (world) => {
+    await simulate({ seed: 1, nodes: 4, checks: true, config: ONE_COPY }, async (world) => {
       const [next, holder] = [world.node('n1'), world.node('n4')];
       for (const { db } of world.nodes) db.on('warning', () => undefined);
       if (knowsJoin) await holder.db.joinNetwork('tenant');
@@ -119,7 +125,7 @@ test('a joiner that has missed the news of the entries hears of their silent hol
 
 test('a join waits for a member that stalls right after the first lasting write of its network', async () => {
   for (const leaves of [false, true])
-    await simulate({ seed: 1, nodes: 3, checks: true }, async (world) => {
+    await simulate({ seed: 1, nodes: 3, checks: true, config: ONE_COPY }, async (world) => {
       const [holder, next] = [world.node('n1'), world.node('n2')];
       for (const { db } of world.nodes) db.on('warning', () => undefined);
       await next.db.joinNetwork('hosts');
@@ -134,7 +140,7 @@ test('a join waits for a member that stalls right after the first lasting write 
 
 // @shows limit-10
 test('a join that cannot reach the only member says how to end its wait', async () => {
-  await simulate({ seed: 1, nodes: 3 }, async (world) => {
+  await simulate({ seed: 1, nodes: 3, config: ONE_COPY }, async (world) => {
     const [{ db }, third, member] = [world.node('n1'), world.node('n2'), world.node('n3')];
     for (const node of world.nodes) node.db.on('warning', () => undefined);
     policies(await member.db.joinNetwork('tenant')).set('ingress', 'deny');
@@ -211,7 +217,7 @@ test('the wait ends when the port of the member is closed', async () => {
 });
 
 test('a join waits for the member to which a holder that stopped behind a partition has handed the entries', async () => {
-  await simulate({ seed: 1, nodes: 4, checks: true }, async (world) => {
+  await simulate({ seed: 1, nodes: 4, checks: true, config: ONE_COPY }, async (world) => {
     const [{ db }, heir, holder] = [world.node('n1'), world.node('n3'), world.node('n4')];
     for (const node of world.nodes) node.db.on('warning', () => undefined);
     await db.joinNetwork('hosts');
@@ -227,7 +233,7 @@ test('a join waits for the member to which a holder that stopped behind a partit
 });
 
 test('the wait ends when the operator has the member forgotten, and the checkers accept that', async () => {
-  await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
+  await simulate({ seed: 1, nodes: 2, checks: true, config: ONE_COPY }, async (world) => {
     const [{ db }, holder] = [world.node('n1'), world.node('n2')];
     db.on('warning', () => undefined);
     policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
@@ -249,8 +255,11 @@ async function withCrashedSaver(
   leaves: boolean,
   run: (world: World, saver: SimNode) => Promise<void>,
 ): Promise<void> {
-  await simulate({ seed: 1, nodes: 2, checks: true }, async (world) => {
-    const saver = await world.spawn({ name: 'saver', config: { tables: { file: '/tables' } } });
+  await simulate({ seed: 1, nodes: 2, checks: true, config: ONE_COPY }, async (world) => {
+    const saver = await world.spawn({
+      name: 'saver',
+      config: { tables: { file: '/tables', copies: 1 } },
+    });
     for (const { db } of world.nodes) db.on('warning', () => undefined);
     const held = await saver.db.joinNetwork('tenant');
     policies(held).set('ingress', 'deny');

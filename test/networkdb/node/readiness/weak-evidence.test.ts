@@ -162,7 +162,9 @@ test('a silent holder whose lease has lapsed gets two minutes, and the start a w
         await node.pause(1_000);
       }
     };
-    const [holder, next] = await Promise.all(hosts.map((at) => startReplica(world, at, registry)));
+    const [holder, next] = await Promise.all(
+      hosts.map((at) => startReplica(world, at, registry, { tables: { copies: 1 } })),
+    );
     const tenant = await holder!.db.joinNetwork('tenant');
     tenant.table('rules', utf8(), { lifetime: 'network' }).set('ingress', 'deny');
     await world.sleep(3_000);

@@ -121,20 +121,24 @@ test('a flush names the failed members of its network, also on a member that nev
   }));
 
 test("a joiner waits for a member that fell silent right after it had flushed its network's first setting", () =>
-  withMembers(3, async (world, [writer, joiner]) => {
-    const settingsOf = (it: Network) => it.table('settings', utf8(), { lifetime: 'network' });
-    const network = await writer.node.db.joinNetwork('tenant');
-    await world.sleep(5_000);
-    settingsOf(network).set('ingress', 'deny');
-    assert.ok((await network.flush()).tookMs < 10);
-    world.partition([[writer.node]]);
-    await world.sleep(15_000);
-    const joining = joiner.node.db
-      .joinNetwork('tenant')
-      .then((it) => settingsOf(it).get('ingress'));
-    await world.sleep(5_000);
-    world.heal();
-    assert.equal(await joining, 'deny');
-    settingsOf(network).set('ingress', 'log');
-    assert.deepEqual((await network.flush()).holders, ['n2']);
-  }));
+  withMembers(
+    3,
+    async (world, [writer, joiner]) => {
+      const settingsOf = (it: Network) => it.table('settings', utf8(), { lifetime: 'network' });
+      const network = await writer.node.db.joinNetwork('tenant');
+      await world.sleep(5_000);
+      settingsOf(network).set('ingress', 'deny');
+      assert.ok((await network.flush()).tookMs < 10);
+      world.partition([[writer.node]]);
+      await world.sleep(15_000);
+      const joining = joiner.node.db
+        .joinNetwork('tenant')
+        .then((it) => settingsOf(it).get('ingress'));
+      await world.sleep(5_000);
+      world.heal();
+      assert.equal(await joining, 'deny');
+      settingsOf(network).set('ingress', 'log');
+      assert.deepEqual((await network.flush()).holders, ['n2']);
+    },
+    { tables: { copies: 1 } },
+  ));

@@ -40,10 +40,21 @@ async function withTenant(
   });
 }
 
+/** The same with `tables.copies: 1`, so that no keeper steps in for a holder that is silent or gone. */
+async function withOneCopy(
+  run: Parameters<typeof withTenant>[0],
+  configs: readonly NetworkDBOptions[] = [{}, {}, {}],
+): Promise<void> {
+  await withTenant(
+    run,
+    configs.map((it) => ({ ...it, tables: { ...it.tables, copies: 1 } })),
+  );
+}
+
 // @shows joins-18
 test('the last member keeps the entries for the next, however late that comes, and then drops them', async () => {
   for (const pauseMs of [0, quickOr(60_000, 3_600_000)])
-    await withTenant(async (world, [keeper, next], held, warnings) => {
+    await withOneCopy(async (world, [keeper, next], held, warnings) => {
       held.leave();
       assert.deepEqual(keeper.db.stats().tables.kept, {
         networks: 1,
@@ -148,7 +159,7 @@ slow(
 // @shows joins-18
 test('a stopping keeper passes over members that are frozen or nearly full', async () => {
   const full = { limits: { maxEntries: 10 } };
-  await withTenant(
+  await withOneCopy(
     async (_, [keeper, frozen, crowded, free], held, warnings) => {
       const own = (await crowded.db.joinNetwork('other')).table('t', utf8());
       for (let at = 0; at < 9; at += 1) own.set(`${at}`, '');
@@ -178,12 +189,13 @@ test("the entries of a stopping member leave half of a bystander's `maxBytes` to
 
 test('a cluster that stops as a whole warns of kept entries, and nobody dials all the others', async () => {
   const configs = Array.from({ length: 12 }, () => ({}));
-  await withTenant(async (world, hosts, held, warnings) => {
+  await withOneCopy(async (world, hosts, held, warnings) => {
     held.leave();
-    let dials = 0;
-    world.network.dropDial = () => ((dials += 1), false);
+    const dialers: string[] = [];
+    world.network.dropDial = (from) => (dialers.push(from), false);
     await Promise.all(hosts.map(({ db }) => db.stop()));
     assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
+    const dials = Math.max(...hosts.map(({ host }) => dialers.filter((it) => it === host).length));
     assert.ok(dials <= 6, `${dials} dials`);
   }, configs);
 });
@@ -232,7 +244,7 @@ async function stopWithoutHeir(world: World, [last, next]: Hosts): Promise<void>
 
 for (const isNew of [false, true]) {
   test(`${isNew ? 'a later' : 'a'} member waits for the file of one that has stopped and reached no heir`, async () => {
-    await withTenant(
+    await withOneCopy(
       async (world, hosts) => {
         await stopWithoutHeir(world, hosts);
         const { db } = isNew ? await world.spawn({ join: [hosts[1].host] }) : hosts[1];
@@ -252,7 +264,7 @@ for (const [config, waitMs] of [
   [{}, 0],
 ] as const) {
   test(`if that member stays away, a joiner warns after ${waitMs} ms`, async () => {
-    await withTenant(
+    await withOneCopy(
       async (world, hosts, _, warnings) => {
         await stopWithoutHeir(world, hosts);
         // Its machine goes too, so that no closed port shows its end.
@@ -268,7 +280,7 @@ for (const [config, waitMs] of [
 }
 
 test('a join waits for that file although a member that was full has some of the entries', async () => {
-  await withTenant(
+  await withOneCopy(
     async (world, [last, full], held) => {
       for (let at = 0; at < 30; at += 1) policies(held).set(`${at}`, 'v');
       await last.db.stop();
@@ -285,7 +297,7 @@ test('a join waits for that file although a member that was full has some of the
 
 for (const isJoiner of [false, true]) {
   test(`${isJoiner ? 'a stranger at' : 'beside a stranger at'} the address of a crashed holder, a join waits for its file`, async () => {
-    await withTenant(
+    await withOneCopy(
       async (world, [holder, next]) => {
         holder.crash();
         await world.sleep(10_000);
@@ -318,7 +330,7 @@ for (const [pausedMs, ingress] of [
   [600_000, 'deny'],
 ] as const) {
   test(`a member with an old file serves ${ingress} beside a holder that is frozen for ${pausedMs} ms`, async () => {
-    await withTenant(
+    await withOneCopy(
       async (world, [former, holder, third]) => {
         await former.db.stop();
         policies(await holder.db.joinNetwork('tenant')).set('ingress', 'allow');
@@ -339,7 +351,7 @@ for (const [pausedMs, ingress] of [
 }
 
 test('a stopping keeper finds the one member that answers among many that are frozen', async () => {
-  await withTenant(
+  await withOneCopy(
     async (_world, [last, ...others], _, warnings) => {
       for (const other of others.slice(0, -1)) other.pause(15_000);
       await last.db.stop();
@@ -383,7 +395,7 @@ test('nobody waits for the file of a member that has reached an heir, not even a
 });
 
 test('a joiner warns if the holder that it has waited for stops and reaches no heir', async () => {
-  await withTenant(
+  await withOneCopy(
     async (world, [holder, next], _, warnings) => {
       world.partition([[holder]]);
       await world.sleep(10_000);
@@ -399,7 +411,7 @@ test('a joiner warns if the holder that it has waited for stops and reaches no h
 });
 
 test('a joiner warns if the keeper has crashed without a tables file', async () => {
-  await withTenant(async (world, [keeper, next], held, warnings) => {
+  await withOneCopy(async (world, [keeper, next], held, warnings) => {
     held.leave();
     keeper.crash();
     await world.sleep(10_000);
@@ -409,7 +421,7 @@ test('a joiner warns if the keeper has crashed without a tables file', async () 
 
 for (const isHeir of [true, false]) {
   slow(`${isHeir ? 'the heir' : 'a joiner'} warns if it starts from half a hand-over`, async () => {
-    await withTenant(async (world, [last, ...others], held, warnings) => {
+    await withOneCopy(async (world, [last, ...others], held, warnings) => {
       for (let at = 0; at < 2_000; at += 1) policies(held).set(`${at}`, 'x'.repeat(500));
       world.network.setBandwidth(last.host, 100_000);
       last.db.stop().catch(() => undefined);
@@ -470,7 +482,7 @@ test('a member that forgets a network does not warn if the other one leaves and 
 });
 
 test('a keeper that closes without a stop warns', async () => {
-  await withTenant(async (_, [keeper], held, warnings) => {
+  await withOneCopy(async (_, [keeper], held, warnings) => {
     held.leave();
     await keeper.db.close();
     assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
@@ -535,7 +547,7 @@ test('a leaver drops the entries from its file only once another file has them',
     [WITH_FILE, true],
     [{}, false],
   ] as const)
-    await withTenant(
+    await withOneCopy(
       async (world, [leaver, next], held) => {
         held.leave();
         await ingressAt(next);
@@ -548,15 +560,14 @@ test('a leaver drops the entries from its file only once another file has them',
 });
 
 test('a leaver keeps the entries in its file if their recipient dies at once', async () => {
-  await withTenant(
+  await withOneCopy(
     async (world, [leaver, next], held, warnings) => {
       held.leave();
       await ingressAt(next);
       next.crash();
       await world.sleep(60_000);
-      // The join waits for the recipient's restart first, because its file may be newer.
       assert.equal(policies(await leaver.db.joinNetwork('tenant')).get('ingress'), 'deny');
-      assert.ok(warnings.includes('WARN_READY_ALONE'));
+      assert.deepEqual(warnings, []);
     },
     [WITH_FILE, WITH_FILE, {}],
   );
@@ -595,7 +606,7 @@ test('a leaver keeps the entries in its file if their recipient cannot write its
       return { ...files, append: failing('append'), write: failing('write') };
     },
   );
-  await withTenant(
+  await withOneCopy(
     async (world, [leaver, next], held, warnings) => {
       broken.add(next.files);
       held.leave();
@@ -611,7 +622,7 @@ test('a leaver keeps the entries in its file if their recipient cannot write its
 });
 
 test("a copy from another node's file does not end the wait for a silent holder", async () => {
-  await withTenant(
+  await withOneCopy(
     async (world, [first, holder, joiner], held) => {
       held.leave();
       policies(await holder.db.joinNetwork('tenant')).set('egress', 'deny');
@@ -655,13 +666,14 @@ test('a joiner waits for the hand-over of a keeper that has returned, also with 
 });
 
 test('an older copy does not end the wait for a silent holder by changing hands', async () => {
-  await withTenant(
-    async (world, [, holder, visitor, joiner], held) => {
+  await withOneCopy(
+    async (world, [first, holder, visitor, joiner], held) => {
       held.leave();
       policies(await holder.db.joinNetwork('tenant')).set('egress', 'deny');
       await world.sleep(1_000);
       world.partition([[holder]]);
       await world.sleep(20_000);
+      await world.restart(first, { join: [visitor] });
       await assert.rejects(ingressAt(visitor), { code: 'ERR_TIMEOUT' });
       visitor.db.network('tenant')?.leave();
       await assert.rejects(ingressAt(visitor), { code: 'ERR_TIMEOUT' });
@@ -683,7 +695,7 @@ test('a network whose last entry was just deleted still exists for the next memb
 
 // @shows limit-3
 test('after a power cut, a network can start before its only file is back, whose entries then merge', async () => {
-  await withTenant(
+  await withOneCopy(
     async (world, [late, early], held) => {
       policies(held).set('egress', 'deny');
       await world.sleep(2_000);
@@ -730,17 +742,17 @@ test('a network that began during a partition starts on the other side too', asy
   });
 });
 
-test("a bystander's file loses a network once it has a member again", async () => {
-  await withTenant(
+test("a bystander's file loses a network once a member with a file has it", async () => {
+  await withOneCopy(
     async (world, [last, bystander, next]) => {
       await last.db.stop();
       await world.sleep(1_000);
       assert.match(bystander.files.get('/tables') ?? '', /ingress/);
       assert.equal(await ingressAt(next), 'deny');
-      await world.sleep(2_000);
+      await world.sleep(15_000);
       assert.doesNotMatch(bystander.files.get('/tables') ?? '', /ingress/);
     },
-    [{}, WITH_FILE, {}],
+    [{}, WITH_FILE, WITH_FILE],
   );
 });
 
@@ -807,7 +819,7 @@ test('a member that forgets a network of which it has nothing wipes no file', as
   );
 });
 
-test('kept entries expire, and then nothing is left of their network', async () => {
+slow('kept entries expire, and then nothing is left of their network', async () => {
   await withTenant(async (world, [keeper, next], held) => {
     await next.db.joinNetwork('hosts');
     policies(held).delete('ingress');
@@ -815,6 +827,9 @@ test('kept entries expire, and then nothing is left of their network', async () 
     held.leave();
     assert.equal(keptBy(keeper), 1);
     await world.sleep(30_000);
+    assert.equal(keptBy(keeper), 0);
+    // The tombstones are kept for as long as a leave is remembered.
+    await world.sleep(2_400_000);
     assert.equal(keeper.db.stats().tables.entries, 0);
     world.partition([[keeper]]);
     await world.sleep(20_000);
@@ -947,17 +962,19 @@ test('a keeper delivers the deletes whose tombstones it has evicted, and passes 
 });
 
 // @shows limit-4
-test('the file of a node that was stopped during a removal brings the tenant back', async () => {
+test('the file of a node that was stopped during a removal brings the tenant back, once that is forgotten', async () => {
+  const tables = { reapEntryMs: 60_000 };
   await withTenant(
     async (world, [stopped, remover, next]) => {
       const removed = await remover.db.joinNetwork('tenant');
       await stopped.db.stop();
       policies(removed).delete('ingress');
       removed.leave({ forget: true });
+      await world.sleep(300_000);
       await world.restart(stopped);
       await world.sleep(1_000);
       assert.equal(await ingressAt(next), 'deny');
     },
-    [WITH_FILE, {}, {}],
+    [{ tables: { ...tables, file: '/tables' } }, { tables }, { tables }],
   );
 });

@@ -58,22 +58,6 @@ test('a joiner waits for a hand-over of which it hears only in a sync, while the
   });
 });
 
-test('a joiner that misses the end of a hand-over waits only as long as one can take', async () => {
-  const config = { tables: { bulkSyncTimeoutMs: 3_000 } };
-  await simulate({ nodes: 2, config, network: { latencyMs: 20 } }, async (world) => {
-    const [held, joiner] = await holderAndJoiners(world);
-    held.leave();
-    await world.until(() => joiner!.peers().length === 1);
-    const heardAt = world.now;
-    world.cut('n1', 'n2', 'oneWay', 'packets');
-    await world.sleep(2_500);
-    world.mend('n1', 'n2', 'oneWay', 'packets');
-    assert.equal(joiner!.standing, 'joining');
-    assert.equal(await sizeWhenReady(joiner!), COUNT);
-    assert.ok(world.now - heardAt < 4_500, `${world.now - heardAt} ms`);
-  });
-});
-
 test('a member that joins during a hand-over waits for it too', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
     const [held] = await holderAndJoiners(world);

@@ -154,21 +154,22 @@ slow('replicas that share a file are healthy while one of them saves it', async 
   });
 });
 
-slow('a shared file is unwritable while its holder is on another network, or cut off', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const files = new MemoryFiles();
-    const [holder, other] = [await start(world, files, 'one'), await start(world, files, 'two')];
-    other.table.set('k', 'v');
-    await world.sleep(10_000);
-    assert.deepEqual([unwritable(other), other.warnings.length], [1, 1]);
-    await holder.node.db.joinNetwork('two');
-    await world.sleep(5_000);
-    assert.equal(unwritable(other), 0);
-    world.cut(holder.node.name, other.node.name);
-    await world.sleep(60_000);
-    assert.deepEqual([unwritable(other), other.warnings.length], [1, 2]);
-  });
-});
+slow(
+  "the holder of a shared file keeps the others' networks, and is missed when it is cut off",
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = new MemoryFiles();
+      const [holder, other] = [await start(world, files, 'one'), await start(world, files, 'two')];
+      other.table.set('k', 'v');
+      await world.sleep(10_000);
+      assert.deepEqual([unwritable(other), other.warnings.length], [0, 0]);
+      assert.match(files.get(PATH) ?? '', /"two"/);
+      world.cut(holder.node.name, other.node.name);
+      await world.sleep(60_000);
+      assert.deepEqual([unwritable(other), other.warnings.length], [1, 1]);
+    });
+  },
+);
 
 /** As between containers, where nobody sees that the holder's process has ended. */
 class LingeringLocks extends MemoryFiles {

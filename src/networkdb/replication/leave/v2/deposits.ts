@@ -1,7 +1,8 @@
-import type { TableEventReader } from '../../../codec/index.ts';
-import { isLasting, networkOf } from '../../store/keyspaces.ts';
-import type { HandlerParts } from './handlers.ts';
-import { isPlausible, problemOf } from './handlers.ts';
+import type { TableEventReader } from '../../../../codec/index.ts';
+import { isLasting, networkOf } from '../../../store/keyspaces.ts';
+import type { HandlerParts } from '../../inbound/handlers.ts';
+import { isPlausible, problemOf } from '../../inbound/handlers.ts';
+import type { FrozenCopies } from './frozen-copies.ts';
 
 /** Deposits may fill this share of `limits.maxEntries`. The rest stays free for the networks that this node is on. */
 const ENTRIES_SHARE = 0.9;
@@ -10,12 +11,12 @@ const BYTES_SHARE = 0.5;
 
 /**
  * Stores a lasting entry that a stopping member deposits here, hidden like those from a tables file
- * (`leave/keeping.ts`). This node must not be on the network.
+ * (`keeping.ts`). This node must not be on the network.
  *
  * @returns whether this node now has it, or a write that beats it
  */
 export function handleDeposit(
-  { creators, leftNetworks, state }: HandlerParts,
+  { creators, frozen, state }: HandlerParts & { readonly frozen: FrozenCopies },
   network: string,
   event: TableEventReader,
   from: string,
@@ -31,7 +32,7 @@ export function handleDeposit(
     state.store.occupied >= ENTRIES_SHARE * maxEntries ||
     state.store.bytes.live + event.valueBytes > BYTES_SHARE * (maxBytes ?? Infinity);
   if (needsRoom && isFull) return false;
-  leftNetworks.deposited(network, from);
+  frozen.deposited(network, from);
   const [value, serial] = isDeleted ? ['', 0] : [event.value, event.serial];
   const version = { time, owner, isDeleted, value, history, serial };
   if (held !== undefined)

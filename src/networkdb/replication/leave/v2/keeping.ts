@@ -1,60 +1,37 @@
-import type { WriteAck } from '../../../codec/index.ts';
-import { encodeTableEventMessage, NO_HISTORY, WRITES_KIND } from '../../../codec/index.ts';
-import { isDraining } from '../../ownership/candidates.ts';
-import type { Uses } from '../../replica/context.ts';
-import { isCurrent } from '../../replica/peers/kinds.ts';
-import { isSuspectedHere } from '../../replica/peers/membership.ts';
-import type { EntryLocation, EntryVersion } from '../../store/entry.ts';
-import { keyspacesFor } from '../../store/keyspaces.ts';
-import { inTurn } from '../flush/hand-over-order.ts';
-import type { Router } from '../spread/router.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
-import { sayComplete } from './completion.ts';
-import type { DepartureContext } from './departure.ts';
-import { Departure } from './departure.ts';
-import type { Reply } from './final-copy.ts';
-import { FinalCopy, lastingChecksum, lastingGroups } from './final-copy.ts';
+import type { WriteAck } from '../../../../codec/index.ts';
+import { encodeTableEventMessage, NO_HISTORY, WRITES_KIND } from '../../../../codec/index.ts';
+import { isDraining } from '../../../ownership/candidates.ts';
+import { isSuspectedHere } from '../../../replica/peers/membership.ts';
+import type { EntryLocation, EntryVersion } from '../../../store/entry.ts';
+import { keyspacesFor } from '../../../store/keyspaces.ts';
+import { inTurn } from '../../flush/hand-over-order.ts';
+import type { Router } from '../../spread/router.ts';
+import type { BulkSync } from '../../sync/bulk-sync.ts';
+import { sayComplete } from '../completion.ts';
+import type { DepartureContext } from '../departure.ts';
+import { Departure } from '../departure.ts';
+import type { Reply } from '../final-copy.ts';
+import { FinalCopy, lastingChecksum, lastingGroups } from '../final-copy.ts';
+import { bystandersOf } from '../bystanders.ts';
+import { reportLoss } from '../hand-over.ts';
 
 /*
- * No leaver knows that it is the last member, so each keeps the lasting entries, hidden, until a member has confirmed
- * them. That may be the next joiner, a month later. A keeper's attachment is a leave that says that it is handing over,
- * so a joiner waits for it (`node/readiness/network-standing.ts`).
+ * The keeper of release 2.0 has a frozen copy, hidden, until a member has confirmed it. Its attachment is a leave that
+ * says that it is handing over, so a joiner waits for it.
  *
- * A keeper that stops, or cannot reach the members, asks bystanders: members of the cluster that are not on the network.
- * One of them becomes the next keeper (`left-networks.ts`).
+ * One that stops, or cannot reach the members, deposits the copy with a bystander (`frozen-copies.ts`).
  */
 
 /** When a whole cluster stops, everybody refuses, and nobody should dial all the others to find that out. */
 const MAX_BYSTANDERS = 6;
 
 /** Where the kept entries have come from. */
-export type KeptSince = 'leave' | 'file' | 'spare' | 'deposit';
+export type KeptSince = 'leave' | 'file' | 'deposit';
 
 /** The ways by which a keeper reaches a member. */
 export interface Roads {
   readonly router: Router;
   readonly bulkSync: Pick<BulkSync, 'request'>;
-}
-
-/**
- * The members outside a network that could keep its entries, the best first. On a laptop, those of other projects are
- * left out: the entries would end up in their tables files.
- */
-export function bystandersOf(
-  state: Uses<'attachments' | 'localName' | 'membership' | 'nodes'>,
-  network: string,
-): string[] {
-  const { attachments, localName, membership, nodes } = state;
-  const isRelated = (member: string): boolean =>
-    !membership.readiness.isAmongStrangers() ||
-    attachments.networksOf(member).some((it) => attachments.own(it) !== undefined);
-  const bystanders = nodes
-    .names('active')
-    .filter((it) => isCurrent(state, it) && !attachments.isMember(network, it))
-    .filter(isRelated);
-  // A draining member is probably about to stop.
-  const rank = (member: string): number => Number(isDraining(state, member));
-  return inTurn(localName, bystanders.sort()).sort((a, b) => rank(a) - rank(b));
 }
 
 /** The departure of entries that this node keeps until a member holds them. */
@@ -74,7 +51,7 @@ export class Keeping extends Departure {
     super(state, roads.router, network);
     this.#bulkSync = roads.bulkSync;
     this.since = since;
-    this.isOld ||= since === 'file' || since === 'spare';
+    this.isOld ||= since === 'file';
   }
 
   /**
@@ -95,11 +72,11 @@ export class Keeping extends Departure {
     if (this.deletesUntil !== null && !isWorthIt) return members;
     if (this.#stop === null)
       return this.#needsDetour(members)
-        ? [...members, ...bystandersOf(this.state, this.network).slice(0, MAX_BYSTANDERS)]
+        ? [...members, ...this.#bystanders().slice(0, MAX_BYSTANDERS)]
         : members;
     const { asked, skipped } = this.#stop;
     const refusals = [...asked].filter((it) => this.search.hasRefused(it)).length;
-    const bystanders = bystandersOf(this.state, this.network).filter(
+    const bystanders = this.#bystanders().filter(
       (it) => refusals < MAX_BYSTANDERS || asked.has(it),
     );
     return [...members, ...bystanders].filter((it) => !skipped.includes(it));
@@ -107,7 +84,7 @@ export class Keeping extends Departure {
 
   async handTo(member: string, goesOn: (ack: WriteAck) => boolean): Promise<Reply> {
     const { changes, network, state } = this;
-    if (this.#awaitsRest()) return 'unknown';
+    if (this.awaitsRest()) return 'unknown';
     const outbox = this.router.outboxes.of(network, member);
     const copy = new FinalCopy(state, network);
     const isMember = state.attachments.isMember(network, member);
@@ -150,8 +127,16 @@ export class Keeping extends Departure {
     );
   }
 
+  /** A draining member comes last, because it is probably about to stop. */
+  #bystanders(): string[] {
+    const rank = (member: string): number => Number(isDraining(this.state, member));
+    return inTurn(this.state.localName, bystandersOf(this.state, this.network)).sort(
+      (a, b) => rank(a) - rank(b),
+    );
+  }
+
   /** Whether a deposit is still arriving. If it were passed on in parts, nobody could say that the copy is whole. */
-  #awaitsRest(): boolean {
+  awaitsRest(): boolean {
     const { attachments, nodes } = this.state;
     if (this.isWhole || this.#stop !== null || !nodes.isActive(this.depositor)) return false;
     const isHandingOver = attachments.peer(this.depositor, this.network)?.isHandingOver === true;
@@ -177,17 +162,8 @@ export class Keeping extends Departure {
   }
 
   protected reportLoss(): void {
-    const { options, replica, store, warn } = this.state;
-    if (options.file !== null) return;
-    const entries = replica.liveLasting(this.network);
     const silent = this.members().filter((it) => !this.search.hasRefused(it));
-    if (entries === 0) {
-      // A delete is lost only if a member that lacks it may still be running.
-      const lacking = [...silent, ...replica.failureReports.names(this.network)];
-      const deletes = store.sizeOf(keyspacesFor(this.network, 'network'));
-      if (this.deletesUntil !== null && lacking.length > 0)
-        warn.lastingEntriesUnconfirmed(this.network, deletes, lacking);
-    } else if (silent.length > 0) warn.lastingEntriesUnconfirmed(this.network, entries, silent);
-    else warn.lastingEntriesLost(this.network, entries);
+    if (this.deletesUntil !== null || this.state.replica.liveLasting(this.network) > 0)
+      reportLoss(this.state, this.network, silent);
   }
 }

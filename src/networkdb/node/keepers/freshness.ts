@@ -1,0 +1,294 @@
+import type { KeeperState } from '../../../codec/index.ts';
+import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
+import { isSuspectedHere } from '../../replica/peers/membership.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
+import type { Replication } from '../../replication/index.ts';
+import type { Standings } from '../readiness/standings.ts';
+import type { Agenda } from './agenda.ts';
+
+/*
+ * Decides what a keeper's copy is worth. Only a live one makes a joiner ready, and ends its wait for silent holders.
+ *
+ *   fetching ── an old keeper's copy ──▶ old ◀── a start from a file, a stall, or being counted as failed
+ *      │                                  │ a live holder's copy; or that of every holder, while none is silent
+ *      └──── a live holder's copy ─────▶ live ◀──────────────────────────┐ another holder is live
+ *                                         └── the last other holder fails, ─▶ unwitnessed
+ *                                             and nobody else answers
+ *
+ * A keeper without room for a write is `fetching` again, and goes. A keeper compares by a bulk sync, like a member. One request carries many networks.
+ */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'networkClock'
+  | 'nodes'
+  | 'options'
+  | 'replica'
+>;
+
+type Parts = Pick<Replication, 'bulkSync' | 'clusterGossip' | 'unknown'> & {
+  readonly state: Context;
+  readonly standings: Pick<Standings, 'isAnyReady'>;
+};
+
+const NETWORKS_PER_SYNC = 128;
+/** The pause before the next try doubles between these. */
+const MIN_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 30_000;
+/** Other keepers that start from their files with this one have announced themselves after this long. */
+const MEETING_MS = 2_000;
+/** A member that was heard this recently shows that this node is not cut off. Declaring a failure takes longer. */
+const WITNESS_MS = 5_000;
+const PORT_CHECK_MS = 2_000;
+
+/** A keeper's way to being live. */
+interface Attempt {
+  readonly startedAt: number;
+  /** The holders that have sent their entries, and those that have failed to. */
+  readonly compared: Set<string>;
+  readonly failed: Set<string>;
+  isSyncing: boolean;
+  retryAt: number;
+  retryMs: number;
+}
+
+/** Keeps the states of this node's keepers. */
+export class Freshness {
+  readonly #parts: Parts;
+  readonly #agenda: Agenda;
+  readonly #attempts = new WeakMap<OwnAttachment, Attempt>();
+  /** By source: the keepers that wait for a request. A source stays listed while one is running. */
+  readonly #queues = new Map<string, { readonly waiting: OwnAttachment[]; isRunning: boolean }>();
+  /** By failed holder: the copies that wait to hear whether its port is closed. */
+  readonly #portChecks = new Map<string, OwnAttachment[]>();
+
+  constructor(parts: Parts, agenda: Agenda) {
+    this.#parts = parts;
+    this.#agenda = agenda;
+  }
+
+  review(own: OwnAttachment): void {
+    const { network, keeps } = own;
+    if (keeps === 'unwitnessed' && this.#hasWitnessedHolder(network)) return this.#set(own, 'live');
+    if (own.readyAt !== null) return;
+    const attempt = this.#attemptOf(own);
+    const now = this.#parts.state.clock.now();
+    if (attempt.isSyncing) return;
+    if (now < attempt.retryAt) return this.#agenda.after(network, attempt.retryAt - now);
+    const source = this.#nextSource(own, attempt);
+    if (source !== undefined) {
+      attempt.isSyncing = true;
+      this.#queues.getOrInsert(source, { waiting: [], isRunning: false }).waiting.push(own);
+    } else if (keeps === 'old' && this.#isNobodySilent(own, attempt)) this.#set(own, 'live');
+    else
+      this.#agenda.after(
+        network,
+        Math.min(Math.max(MIN_RETRY_MS, now - attempt.startedAt), MAX_RETRY_MS),
+      );
+  }
+
+  /** Sends the requests that reviews have queued. */
+  sendRequests(): void {
+    for (const source of this.#queues.keys()) this.#request(source);
+  }
+
+  /** Call this when this node may have missed writes. */
+  wasAway(own: OwnAttachment): void {
+    this.#attempts.delete(own);
+    if (own.readyAt !== null) this.#set(own, 'old');
+    this.#agenda.soon(own.network);
+  }
+
+  /** Call this when this keeper had no room for a write. */
+  lacksWrites(own: OwnAttachment): void {
+    this.#set(own, 'fetching');
+  }
+
+  /** Call this when a stopping holder has confirmed that this keeper has its whole copy. */
+  gotCopy(own: OwnAttachment, isOld: boolean): void {
+    if (own.readyAt === null && own.hasRefusedWrites !== true)
+      this.#set(own, isOld ? 'old' : 'live');
+  }
+
+  /** Call this when another holder has failed. This node may be a live keeper, or have been one before its join. */
+  holderFailed(own: OwnAttachment, holder: string): void {
+    const { state } = this.#parts;
+    const isServing =
+      own.keeps === 'live' || (own.isUnwitnessed === false && own.hasBeenReady !== true);
+    if (!isServing || this.#liveHolders(own.network).length > 0 || this.#reachesAnybody(holder))
+      return;
+    const record = state.nodes.get(holder);
+    if (record === undefined) return;
+    this.#setWitnessed(own, false);
+    if (this.#portChecks.getOrInsert(holder, []).push(own) > 1) return;
+    // A closed port shows that the holder was within reach, and has crashed.
+    state.membership.readiness.checkPort(record, PORT_CHECK_MS, (isClosed) => {
+      for (const it of isClosed ? (this.#portChecks.get(holder) ?? []) : [])
+        this.#setWitnessed(it, true);
+      this.#portChecks.delete(holder);
+    });
+  }
+
+  #setWitnessed(own: OwnAttachment, isWitnessed: boolean): void {
+    if (own.keeps === undefined) own.isUnwitnessed = !isWitnessed;
+    else if (own.readyAt !== null) this.#set(own, isWitnessed ? 'live' : 'unwitnessed');
+  }
+
+  #reachesAnybody(except: string): boolean {
+    const { clock, localName, nodes } = this.#parts.state;
+    const isHeard = (name: string): boolean =>
+      clock.now() - (nodes.get(name)?.heardAt ?? -Infinity) < WITNESS_MS;
+    return nodes.names('active').some((it) => it !== localName && it !== except && isHeard(it));
+  }
+
+  #liveHolders(network: string): string[] {
+    const { state } = this.#parts;
+    return otherHolders(state, network).filter(
+      (it) => isCurrent(state, it) && state.attachments.isReady(network, it),
+    );
+  }
+
+  #hasWitnessedHolder(network: string): boolean {
+    const { attachments } = this.#parts.state;
+    return this.#liveHolders(network).some(
+      (it) => attachments.peer(it, network)?.keeps !== 'unwitnessed',
+    );
+  }
+
+  #attemptOf(own: OwnAttachment): Attempt {
+    return this.#attempts.getOrInsertComputed(own, () => ({
+      startedAt: this.#parts.state.clock.now(),
+      compared: new Set(),
+      failed: new Set(),
+      isSyncing: false,
+      retryAt: -Infinity,
+      retryMs: MIN_RETRY_MS,
+    }));
+  }
+
+  #nextSource(own: OwnAttachment, { compared, failed }: Attempt): string | undefined {
+    const { state } = this.#parts;
+    const { network, origin } = own;
+    const live = this.#liveHolders(network);
+    // A node that has left in the middle of its join only passes its writes on, and one without room can fetch no more.
+    const isNeedless =
+      (own.keeps === 'fetching' && origin?.kind !== 'asked') || own.hasRefusedWrites === true;
+    if (isNeedless && live.length > 0) return undefined;
+    // This node may not have heard yet that the asker is a holder.
+    const asker =
+      origin?.kind === 'asked' && state.nodes.isActive(origin.by) ? origin.by : undefined;
+    if (
+      own.keeps === 'fetching' &&
+      asker !== undefined &&
+      !compared.has(asker) &&
+      !failed.has(asker)
+    )
+      return asker;
+    const others = otherHolders(state, network).filter(
+      (it) =>
+        isCurrent(state, it) &&
+        !compared.has(it) &&
+        state.attachments.peer(it, network)?.keeps !== 'fetching',
+    );
+    const sources = live.length > 0 ? live : others;
+    return (
+      sources.find((it) => !failed.has(it) && !isSuspectedHere(state.membership, it)) ?? sources[0]
+    );
+  }
+
+  #isNobodySilent(
+    { hasBeenReady, network, savedCopy }: OwnAttachment,
+    { startedAt }: Attempt,
+  ): boolean {
+    const { standings, state, unknown } = this.#parts;
+    const { attachments, clock, membership, nodes, replica } = state;
+    if (replica.failureReports.holders(network).length > 0 || unknown.mayBeOn(network).length > 0)
+      return false;
+    if (attachments.handingOver(network).some(([it]) => nodes.isActive(it))) return false;
+    if (hasBeenReady === true) return true;
+    // Only a member may start a network from a file that is marked as old, because it can warn its program.
+    if (savedCopy === 'old') return false;
+    if (clock.now() - startedAt < MEETING_MS) return false;
+    return standings.isAnyReady || membership.readiness.bootstrapBlockers().length === 0;
+  }
+
+  #request(source: string): void {
+    const { bulkSync, state } = this.#parts;
+    const { attachments } = state;
+    const queue = this.#queues.get(source);
+    if (queue === undefined || queue.isRunning) return;
+    const asked = queue.waiting.splice(0, NETWORKS_PER_SYNC).map((own) => ({
+      own,
+      attempt: this.#attemptOf(own),
+      wasLive: attachments.isReady(own.network, source),
+    }));
+    if (asked.length === 0) return void this.#queues.delete(source);
+    const networks = asked.filter(({ own }) => !own.isLeaving).map(({ own }) => own.network);
+    if (networks.length === 0) return this.#request(source);
+    queue.isRunning = true;
+    bulkSync.request(source, networks, 'all', (error) => {
+      queue.isRunning = false;
+      if (state.life.isClosed) return;
+      // The rest would wait for a silent source once more.
+      const rest =
+        error === null
+          ? []
+          : queue.waiting
+              .splice(0)
+              .map((own) => ({ own, attempt: this.#attemptOf(own), wasLive: false }));
+      for (const { own, attempt, wasLive } of [...asked, ...rest]) {
+        attempt.isSyncing = false;
+        if (own.isLeaving || this.#attempts.get(own) !== attempt) continue;
+        if (error === null) this.#compared(own, attempt, source, wasLive);
+        else {
+          attempt.failed.add(source);
+          attempt.retryAt = state.clock.now() + attempt.retryMs;
+          attempt.retryMs = Math.min(2 * attempt.retryMs, MAX_RETRY_MS);
+        }
+        this.#agenda.soon(own.network);
+      }
+      this.#request(source);
+    });
+  }
+
+  #compared(own: OwnAttachment, attempt: Attempt, source: string, wasLive: boolean): void {
+    const { attachments, replica } = this.#parts.state;
+    const { keeps, savedCopy } = attachments.peer(source, own.network) ?? {};
+    attempt.compared.add(source);
+    if (own.readyAt !== null || own.hasRefusedWrites === true) return;
+    if (wasLive && attachments.isReady(own.network, source))
+      this.#set(own, own.keeps === 'fetching' && keeps === 'unwitnessed' ? keeps : 'live');
+    else if (own.keeps === 'fetching' && keeps === 'old') {
+      if (savedCopy === 'old') {
+        own.savedCopy = savedCopy;
+        replica.setOld(own.network, true);
+      }
+      this.#set(own, 'old');
+    }
+  }
+
+  #set(own: OwnAttachment, keeps: KeeperState): void {
+    const { clusterGossip, state } = this.#parts;
+    const { attachments, clock, life, networkClock, options, replica } = state;
+    if (own.isLeaving || own.keeps === keeps || life.isClosed) return;
+    own.keeps = keeps;
+    own.hasCopy = keeps !== 'fetching';
+    own.isCopyOutdated = keeps === 'old';
+    if (own.hasCopy) replica.gotCopy(own.network);
+    else if (options.file !== null) replica.withoutCopy.add(own.network);
+    const isLive = keeps === 'live' || keeps === 'unwitnessed';
+    if (isLive) {
+      own.savedCopy = undefined;
+      replica.setOld(own.network, false);
+    }
+    attachments.setReadyAt(own, isLive ? (own.readyAt ?? clock.now()) : null);
+    attachments.stampOwn(own, networkClock.increment());
+    clusterGossip.announceNetwork('join', own.network, own.time);
+  }
+}

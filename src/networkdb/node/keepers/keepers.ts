@@ -1,0 +1,491 @@
+import type { KeeperState, KeepRequest, Keyspace, NetworkEvent } from '../../../codec/index.ts';
+import { attachmentRetentionMs } from '../../config.ts';
+import type { PerNetwork } from '../../network-states.ts';
+import { isDraining } from '../../ownership/candidates.ts';
+import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachments.ts';
+import { isCurrent, runsRelease2 } from '../../replica/peers/kinds.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
+import type { KeeperHooks, Replication } from '../../replication/index.ts';
+import { passOnLastWrites, reportLoss } from '../../replication/index.ts';
+import { isLasting, networkOf } from '../../store/keyspaces.ts';
+import type { Standings } from '../readiness/standings.ts';
+import { Agenda } from './agenda.ts';
+import { Freshness } from './freshness.ts';
+import { Recruiter } from './recruiter.ts';
+import type { Copy, RoleParts } from './roles.ts';
+import { beginKeeping, detach, dropCopy, leave } from './roles.ts';
+import { costOf, Room, sizeOf } from './room.ts';
+import { Surplus } from './surplus.ts';
+import { hasEntryUpTo, isWiped, isWipedBy, mayWipe, stayingMembers } from './wipes.ts';
+import { isValidName } from '../../store/names.ts';
+import { OtherCopies } from './other-copies.ts';
+
+/*
+ * Keeps each network's lasting entries on two hosts. A holder is a member of the network, or a keeper: a hidden member,
+ * which the ordinary replication serves, but whose program cannot read the entries. It has no owned entries, and is in
+ * no list of peers.
+ *
+ *   a leave ─────────────────────────┐             ┌─ this node joins ─────────────────────────▶ member
+ *   a holder asks (`recruiter.ts`) ──┼─▶ keeper ───┼─ others make it needless (`surplus.ts`) ──▶ dropped
+ *   a start with a tables file ──────┘             ├─ a wipe (`wipes.ts`), or nothing is left ─▶ dropped
+ *                                                  └─ a member of 2.0 joins ───────────────────▶ frozen
+ *
+ * `freshness.ts` says what a keeper's copy is worth, and `room.ts` what it may cost. Entries that this node has without
+ * being a holder are dormant: those of a file before the node has met its cluster, and spare ones beside a member of 2.0.
+ */
+
+type Parts = RoleParts &
+  Pick<Replication, 'bulkSync' | 'links' | 'router' | 'unknown'> & {
+    readonly standings: Standings;
+  };
+
+/**
+ * A program that has its network in a tables file joins it this soon after it has found its cluster. Waiting that long
+ * avoids announcing a keeper, and is short enough to tell the members that ask a new one for its networks.
+ */
+const REJOIN_MS = 100;
+/** A tick of the reaper that is this late shows a stall, in which flushes have gone on without this node. */
+const STALL_MS = 3_000;
+/** How soon a keeper's growth is weighed against its budget. */
+const GROWTH_MS = 100;
+/** A keeper without any entry goes after this long. */
+const EMPTY_MS = 5_000;
+const RECHECK_MS = 60_000;
+/** Members that forget a network within this time have wiped it together. */
+const TOGETHER_MS = 5_000;
+
+/** This node's part in keeping two copies of each network. */
+export class Keepers implements KeeperHooks {
+  readonly recruiter: Recruiter;
+  readonly otherCopies: OtherCopies;
+  readonly #parts: Parts;
+  readonly #agenda: Agenda;
+  readonly #freshness: Freshness;
+  readonly #surplus: Surplus;
+  readonly #room: Room;
+  readonly #changedKeyspaces: () => readonly Keyspace[];
+  /** Since when a keeper has had no live entry. */
+  readonly #emptied: PerNetwork<{ since: number | null }>;
+  /** The dormant networks whose entries this node has handed on or forgotten, so that others have newer ones. */
+  readonly #spare = new Set<string>();
+  /** By network: the members that were still there when this node forgot it. */
+  readonly #forgotBeside = new Map<string, readonly string[]>();
+  #hasMetCluster: 'no' | 'just now' | 'yes' = 'no';
+  #tickedAt = Infinity;
+
+  constructor(parts: Parts) {
+    const { state } = parts;
+    this.#parts = parts;
+    this.#agenda = new Agenda(
+      state,
+      (network) => this.#review(network),
+      () => this.#afterReviews(),
+    );
+    this.recruiter = new Recruiter(parts, this.#agenda);
+    this.otherCopies = new OtherCopies(parts);
+    this.#freshness = new Freshness(parts, this.#agenda);
+    this.#surplus = new Surplus(parts, this.#agenda, (own) => this.#drop(own));
+    this.#room = new Room(state);
+    this.#changedKeyspaces = state.store.changes.reader();
+    this.#emptied = state.networks.untilLeave<{ since: number | null }>(() => ({ since: null }));
+    parts.frozen.onHandedOn = (network) => this.#keepSpare(network);
+    // A file's version vectors outlast the leave, because a replica that stops with this one may have an older file.
+    state.networks.onReaped.add((network) => {
+      if (state.replica.liveLasting(network) === 0) state.replica.forgetLasting(network);
+    });
+  }
+
+  /** Call this before the program joins a network. @returns what the lasting entries here are worth */
+  takeBack(network: string): Copy {
+    const { frozen, state } = this.#parts;
+    const own = state.attachments.held(network);
+    const isSpare = this.#spare.delete(network);
+    if (own === undefined) {
+      const kept = frozen.takeBack(network);
+      if (kept === undefined)
+        return { isCopyOutdated: isSpare || sizeOf(state, network).entries === 0 };
+      // This node's tables file may be of any age, so its entries are never a whole copy here.
+      if (kept.isOld && kept.since === 'file') return { isCopyOutdated: false };
+      return { hasCopy: kept.isWhole, isCopyOutdated: kept.isOld };
+    }
+    const { hasBeenReady, keeps, origin } = own;
+    this.#room.count(network, 0);
+    detach(this.#parts, own, true);
+    if (keeps === 'fetching') {
+      const isPartial =
+        (origin?.kind === 'frozen' || (origin?.kind === 'asked' && origin.isLast)) &&
+        sizeOf(state, network).entries > 0;
+      return { isCopyOutdated: true, ...(isPartial && { hasCopy: false }) };
+    }
+    if (keeps !== 'old')
+      return { hasCopy: true, isCopyOutdated: false, isUnwitnessed: keeps === 'unwitnessed' };
+    if (origin?.kind === 'file' && hasBeenReady !== true) return { isCopyOutdated: false };
+    return { hasCopy: true, isCopyOutdated: true };
+  }
+
+  /** Ends this node's time as a member. It stays as a keeper, unless it forgets the network or has nothing to keep. */
+  memberLeaves(own: OwnAttachment, forget: boolean): void {
+    const { frozen, state } = this.#parts;
+    const { network } = own;
+    if (forget) return this.#forget(own);
+    if (sizeOf(state, network).entries === 0 || frozen.hasOldMember(network))
+      return void leave(this.#parts, own, false);
+    const isOfFile =
+      own.hasCopy !== true &&
+      state.options.file !== null &&
+      !state.replica.withoutCopy.has(network);
+    const isLive = own.hasCopy === true && own.isCopyOutdated !== true;
+    const live = own.readyAt === null && own.isUnwitnessed === true ? 'unwitnessed' : 'live';
+    const noteCopies = this.otherCopies.beforeLeave(network);
+    detach(this.#parts, own, true);
+    const keeper = this.#begin(
+      network,
+      isLive ? live : own.hasCopy === true || isOfFile ? 'old' : 'fetching',
+      {
+        kind: isOfFile ? 'file' : 'leave',
+      },
+    );
+    noteCopies(keeper);
+    // A stop that follows at once hands the entries over by itself.
+    state.life.after(0, () => keeper.isLeaving || passOnLastWrites(this.#parts, keeper));
+  }
+
+  asked(network: string, by: string, request: KeepRequest): boolean {
+    const { clusterGossip, frozen, state } = this.#parts;
+    const { attachments, life, localName, membership } = state;
+    if (life.hasLeft || isNameHeld(membership) || !isValidName('network', network)) return false;
+    this.#wake(network, true);
+    if (attachments.held(network) === undefined) {
+      if (frozen.hasOldMember(network) || sizeOf(state, network).entries > 0) return false;
+      const isUnfit =
+        attachments.own(network)?.hasRefusedWrites === true || isDraining(state, localName);
+      if ((isUnfit && !request.isLast) || !this.#room.admits(request)) return false;
+      const bytes = costOf(request);
+      this.#begin(network, 'fetching', { kind: 'asked', by, isLast: request.isLast, bytes });
+      if (!request.isLast) this.#room.count(network, bytes);
+    } else if (attachments.keptNetworks.has(network)) {
+      if (attachments.own(network)?.hasRefusedWrites === true) return false;
+      this.#surplus.stay(network);
+    }
+    clusterGossip.tell([by], network);
+    return true;
+  }
+
+  /** Makes this node the first holder of a network, for an operator who restores it. Its copy is not whole yet. */
+  beginRestore(network: string): void {
+    this.#begin(network, 'fetching', { kind: 'restore' });
+  }
+
+  isGoing(network: string): boolean {
+    const own = this.#parts.state.attachments.held(network);
+    return (
+      this.#surplus.isGoing(network) || (own?.keeps !== undefined && own.hasRefusedWrites === true)
+    );
+  }
+
+  hasRoomFor(network: string, bytes: number): boolean {
+    const { origin } = this.#parts.state.attachments.held(network) ?? {};
+    return origin?.kind !== 'asked' || this.#room.fits({ entries: 1, bytes });
+  }
+
+  refusedWrite(own: OwnAttachment): void {
+    this.#freshness.lacksWrites(own);
+    this.#agenda.soon(own.network);
+  }
+
+  isRecruiting(network: string): boolean {
+    const own = this.#parts.state.attachments.held(network);
+    if (own === undefined || !this.#mayAct || this.recruiter.isSettled(network)) return false;
+    this.recruiter.review(own);
+    return this.recruiter.isAsking(network);
+  }
+
+  wake(network: string): void {
+    this.#wake(network, false);
+  }
+
+  stoppedWithFile(member: string): void {
+    this.otherCopies.stoppedWithFile(member);
+  }
+
+  heardOfLeave(event: NetworkEvent): void {
+    const { forgets, network, node } = event;
+    this.otherCopies.heardOfLeave(event);
+    const { attachments, replica } = this.#parts.state;
+    if (forgets !== true || attachments.memberCount(network) > 0) return;
+    if (this.#forgotBeside.has(network)) this.#agenda.soon(network);
+    // A member of 2.0 does not say whether it was the last.
+    const isWipe =
+      runsRelease2(this.#parts.state, node) && replica.failureReports.holders(network).length === 0;
+    if (isWipe && this.#spare.delete(network)) replica.forgetLasting(network);
+  }
+
+  heardOfWipe(network: string, node: string, upTo: number): void {
+    const { frozen, state } = this.#parts;
+    const own = state.attachments.held(network);
+    if (state.attachments.joined(network) !== undefined || !isWipedBy(state, network, node, upTo))
+      return;
+    if (own === undefined) {
+      frozen.keeping(network)?.end();
+      return state.replica.forgetLasting(network);
+    }
+    // The wiper has joined again, and asks for a keeper of its new entries.
+    if (
+      own.origin?.kind === 'asked' &&
+      own.origin.by === node &&
+      sizeOf(state, network).entries === 0 &&
+      state.attachments.isHolder(network, node)
+    )
+      return;
+    // The wiper may be a job that ends at once, so this node's leave carries the news on.
+    own.wipedUpTo = upTo;
+    this.#drop(own);
+  }
+
+  /** Call this when a stopping holder says that this node has its whole copy. */
+  heardOfCompletion(network: string, isOld: boolean): void {
+    const own = this.#parts.state.attachments.held(network);
+    if (own?.keeps !== undefined) this.#freshness.gotCopy(own, isOld);
+    else if (own === undefined) this.#agenda.soon(network);
+  }
+
+  /** Call this when a network's holders have changed, or the state of one. @param node - null for this node */
+  changed(network: string, node: string | null): void {
+    const { attachments, localName, nodes } = this.#parts.state;
+    const own = attachments.held(network);
+    if (own === undefined) {
+      if (this.#spare.has(network) || this.#parts.frozen.keeping(network))
+        this.#agenda.soon(network);
+      return;
+    }
+    const isLoss = node !== null && node !== localName && !attachments.isHolder(network, node);
+    if (isLoss && nodes.isFailed(node)) this.#freshness.holderFailed(own, node);
+    if (own.keeps === undefined && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
+      return;
+    if (isLoss) this.recruiter.lost(network, node);
+    this.#agenda.soon(network);
+  }
+
+  /** Call this when a live lasting entry has been stored, before `Holdings` is told. */
+  stored(network: string): void {
+    const own = this.#parts.state.attachments.held(network);
+    if (own?.keeps !== undefined) this.#agenda.after(network, GROWTH_MS);
+    if (own !== undefined && own.holdsLasting !== true && !this.recruiter.isSettled(network))
+      this.#agenda.soon(network);
+  }
+
+  /** Call this when another member is listed. */
+  memberArrived(): void {
+    const { life, membership } = this.#parts.state;
+    this.#agenda.hurry(REJOIN_MS);
+    if (this.#hasMetCluster !== 'no') return;
+    this.#hasMetCluster = 'just now';
+    const wakeAll = (): void => {
+      this.#hasMetCluster = 'yes';
+      for (const network of this.#dormant()) this.#agenda.soon(network);
+    };
+    if (this.#dormant().size === 0) this.#hasMetCluster = 'yes';
+    else life.after(REJOIN_MS, () => membership.identity.afterNameCheck(wakeAll));
+  }
+
+  /** Call this when this node may have missed writes. */
+  wasAway(): void {
+    const { attachments } = this.#parts.state;
+    for (const network of attachments.keptNetworks)
+      this.#freshness.wasAway(attachments.own(network) as OwnAttachment);
+  }
+
+  /** Call this at each tick of the reaper. */
+  tick(): void {
+    const { attachments, clock, options, replica } = this.#parts.state;
+    if (clock.now() - this.#tickedAt > options.reapPeriodMs + STALL_MS) this.wasAway();
+    this.#tickedAt = clock.now();
+    replica.failureReports.strikeOutlasted();
+    for (const keyspace of this.#changedKeyspaces()) {
+      const own = isLasting(keyspace) ? attachments.held(networkOf(keyspace)) : undefined;
+      if (own === undefined) continue;
+      if (
+        own.keeps !== undefined ||
+        own.wipedUpTo !== undefined ||
+        !this.recruiter.isSettled(own.network)
+      )
+        this.#agenda.soon(own.network);
+    }
+    if (this.#hasMetCluster === 'yes')
+      for (const network of this.#dormant()) this.#agenda.soon(network);
+  }
+
+  /** Warns of the copies that end with this node, if it closes without a leave. */
+  close(): void {
+    const { links, state } = this.#parts;
+    const { attachments, life } = state;
+    for (const network of life.hasLeft ? [] : attachments.keptNetworks) {
+      if (this.otherCopies.isSaved(attachments.own(network) as OwnAttachment)) continue;
+      const others = otherHolders(state, network).filter((it) => isCurrent(state, it));
+      if (!others.some((it) => attachments.isReady(network, it) && links.isUsable(it)))
+        reportLoss(state, network, others);
+    }
+  }
+
+  get #mayAct(): boolean {
+    const { life, membership } = this.#parts.state;
+    return !life.hasLeft && !life.isClosed && !isNameHeld(membership);
+  }
+
+  #dormant(): Set<string> {
+    const groups = [...this.#parts.state.store.hiddenGroups()];
+    return new Set(
+      groups
+        .filter(({ keyspace }) => isLasting(keyspace))
+        .map(({ keyspace }) => networkOf(keyspace)),
+    );
+  }
+
+  #keepSpare(network: string): void {
+    this.#spare.add(network);
+    this.#agenda.soon(network);
+  }
+
+  #begin(network: string, keeps: KeeperState, origin: KeeperOrigin): OwnAttachment {
+    this.#spare.delete(network);
+    const own = beginKeeping(this.#parts, network, keeps, origin);
+    this.#agenda.soon(network);
+    return own;
+  }
+
+  #drop(own: OwnAttachment): void {
+    this.#room.count(own.network, 0);
+    dropCopy(this.#parts, own);
+  }
+
+  #forget(own: OwnAttachment): void {
+    const { state } = this.#parts;
+    const { network } = own;
+    const members = stayingMembers(state, network);
+    const isAble = mayWipe(state, own);
+    if (leave(this.#parts, own, true, isAble && members.length === 0)) this.#keepSpare(network);
+    if (!isAble || members.length === 0 || own.forgets !== true) return;
+    this.#forgotBeside.set(network, members);
+    state.life.after(
+      TOGETHER_MS,
+      () => this.#forgotBeside.get(network) === members && this.#forgotBeside.delete(network),
+    );
+  }
+
+  /** Members that forget a network at the same moment each see the others stay. So they announce the wipe afterwards. */
+  #finishWipe(network: string): void {
+    const { clusterGossip, state } = this.#parts;
+    const { attachments, networkClock } = state;
+    const own = attachments.own(network);
+    const leaves = this.#forgotBeside.get(network)?.map((it) => attachments.peer(it, network));
+    if (own?.forgets !== true || leaves?.every((it) => it?.forgets === true) !== true) return;
+    this.#forgotBeside.delete(network);
+    if (
+      stayingMembers(state, network).length > 0 ||
+      leaves.some((it) => (it?.wipedUpTo ?? 0) >= (it?.endedUpTo ?? 1))
+    )
+      return;
+    own.wipedUpTo = Math.max(own.endedUpTo ?? 0, ...leaves.map((it) => it?.endedUpTo ?? 0));
+    attachments.stampOwn(own, networkClock.increment());
+    clusterGossip.announceNetwork('leave', network, own.time);
+  }
+
+  /** Makes this node a keeper of dormant or frozen entries, unless a holder of 2.0 forbids that. */
+  #wake(network: string, isAsked: boolean): void {
+    const { frozen, state } = this.#parts;
+    const { attachments, replica } = state;
+    if (attachments.held(network) !== undefined || state.life.hasLeft) return;
+    if (sizeOf(state, network).entries === 0) return void this.#spare.delete(network);
+    const keeping = frozen.keeping(network);
+    if (isAsked ? frozen.hasOldMember(network) : frozen.hasOldHolder(network)) {
+      if (keeping === undefined && !this.#spare.has(network)) frozen.offerFile(network);
+      return;
+    }
+    if (keeping?.awaitsRest() === true) return;
+    if (isWiped(state, network)) {
+      keeping?.end();
+      return replica.forgetLasting(network);
+    }
+    frozen.takeBack(network);
+    const isWhole = keeping?.isWhole ?? !replica.withoutCopy.has(network);
+    const isOfFile =
+      keeping === undefined ? !this.#spare.has(network) : keeping.since === 'file' && keeping.isOld;
+    this.#begin(network, !isWhole ? 'fetching' : keeping?.isOld === false ? 'live' : 'old', {
+      kind: isOfFile ? 'file' : 'frozen',
+    });
+    this.recruiter.awaitDeploy(network);
+  }
+
+  #review(network: string): void {
+    const { clusterGossip, frozen, state } = this.#parts;
+    const { attachments, networkClock } = state;
+    if (!this.#mayAct) return this.#agenda.after(network, EMPTY_MS);
+    const own = attachments.held(network);
+    if (own === undefined) {
+      this.#finishWipe(network);
+      return this.#wake(network, false);
+    }
+    if (own.keeps === undefined) {
+      // Entries from before this node's wipe live on, so it was none.
+      if (
+        own.wipedUpTo !== undefined &&
+        own.readyAt !== null &&
+        hasEntryUpTo(state, network, own.wipedUpTo)
+      ) {
+        own.wipedUpTo = undefined;
+        attachments.stampOwn(own, networkClock.increment());
+        clusterGossip.announceNetwork('join', network, own.time);
+      }
+      return this.recruiter.review(own);
+    }
+    if (frozen.hasOldMember(network)) {
+      this.#room.count(network, 0);
+      if (sizeOf(state, network).entries === 0) dropCopy(this.#parts, own);
+      else leave(this.#parts, own, false);
+      return;
+    }
+    if (this.#hasNothingToKeep(own)) return this.#drop(own);
+    this.#freshness.review(own);
+    const isSecond = otherHolders(state, network).some(
+      (it) => isCurrent(state, it) && attachments.isReady(network, it),
+    );
+    const announced =
+      own.keeps === 'fetching' && own.origin?.kind === 'asked' ? own.origin.bytes : 0;
+    this.#room.count(network, isSecond ? Math.max(announced, costOf(sizeOf(state, network))) : 0);
+    this.#surplus.review(own, false);
+    this.recruiter.review(own);
+  }
+
+  #afterReviews(): void {
+    if (!this.#mayAct) return;
+    this.#freshness.sendRequests();
+    for (const network of this.#room.excess())
+      this.#surplus.review(this.#parts.state.attachments.own(network) as OwnAttachment, true);
+  }
+
+  /** Tombstones alone are kept for as long as a leave is remembered, and beyond that while a failed holder is known. */
+  #hasNothingToKeep(own: OwnAttachment): boolean {
+    const { state } = this.#parts;
+    const { attachments, clock, options, replica } = state;
+    const { network, origin } = own;
+    const emptied = this.#emptied.of(network);
+    if (replica.liveLasting(network) > 0) {
+      emptied.since = null;
+      // The keeper that has sent the copy may not have heard of a wipe.
+      const mayBeWiped = origin?.kind === 'asked' && attachments.memberCount(network) === 0;
+      return mayBeWiped && isWiped(state, network);
+    }
+    const hasDeletes = sizeOf(state, network).entries > 0;
+    const isAwaited = hasDeletes
+      ? replica.failureReports.hasEverHeld(network)
+      : own.keeps === 'fetching' && attachments.holderCount(network) > 1;
+    const leftMs =
+      (emptied.since ??= clock.now()) +
+      (hasDeletes || origin?.kind === 'restore' ? attachmentRetentionMs(options) : EMPTY_MS) -
+      clock.now();
+    if (leftMs <= 0 && !isAwaited) return true;
+    this.#agenda.after(network, leftMs > 0 ? leftMs : RECHECK_MS);
+    return false;
+  }
+}

@@ -1,0 +1,126 @@
+import type { KeeperState } from '../../../codec/index.ts';
+import { attachmentRetentionMs } from '../../config.ts';
+import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { Replication } from '../../replication/index.ts';
+import { chooseTimeUnit, lastingChecksum } from '../../replication/index.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
+import type { Holdings } from '../readiness/holdings.ts';
+import { savesForOthers } from './surplus.ts';
+
+/*
+ * The changes of this node's role on a network. A change between member and keeper is a leave and a join, of which only
+ * the join is announced. The lasting entries are hidden in between.
+ */
+
+export type RoleParts = Pick<
+  Replication,
+  'clusterGossip' | 'confirmations' | 'departures' | 'frozen' | 'state'
+> & {
+  readonly holdings: Pick<Holdings, 'atJoin'>;
+};
+
+/** What a node's lasting entries are worth when it joins their network. */
+export type Copy = Pick<OwnAttachment, 'hasCopy' | 'isCopyOutdated' | 'isUnwitnessed'>;
+
+/** Ends this node's time as a holder, without a word. @param keepsLasting - whether to hide the lasting entries */
+export function detach(
+  { confirmations, state }: RoleParts,
+  own: OwnAttachment,
+  keepsLasting: boolean,
+): void {
+  const { attachments, countdown, networkClock, options, replica, slices, tableClock } = state;
+  confirmations.leaveNetwork(own.network);
+  own.endedUpTo = tableClock.increment();
+  own.keeps = undefined;
+  own.expiresAt = countdown.after(attachmentRetentionMs(options));
+  attachments.stampOwn(own, networkClock.increment(), true);
+  slices.start(replica.leaveNetwork(own.network, keepsLasting));
+}
+
+/** Makes this node a keeper, with the lasting entries that are hidden here. */
+export function beginKeeping(
+  { clusterGossip, holdings, state }: RoleParts,
+  network: string,
+  keeps: KeeperState,
+  origin: KeeperOrigin,
+): OwnAttachment {
+  const { attachments, clock, membership, networkClock, options, replica, tableClock } = state;
+  chooseTimeUnit(state, network);
+  const time = networkClock.increment();
+  const isLive = keeps === 'live' || keeps === 'unwitnessed';
+  const own: OwnAttachment = {
+    ...holdings.atJoin(network),
+    ...(isLive && { hasBeenReady: true, savedCopy: undefined }),
+    network,
+    keeps,
+    origin,
+    time,
+    joinTime: time,
+    endedUpTo: tableClock.increment(),
+    wipedUpTo: attachments.own(network)?.wipedUpTo,
+    isLeaving: false,
+    expiresAt: 0,
+    isSynced: true,
+    hasFetched: true,
+    hasMetPeers: true,
+    hasCopy: keeps !== 'fetching',
+    isCopyOutdated: keeps === 'old',
+    readyAt: isLive ? clock.now() : null,
+  };
+  if (keeps === 'fetching' && options.file !== null) replica.withoutCopy.add(network);
+  attachments.setOwn(own);
+  replica.joinNetwork(network);
+  membership.readiness.enterNetwork(network);
+  const isSaved = origin.kind === 'leave' && options.file !== null;
+  clusterGossip.announceNetwork('join', network, time, {
+    keptChecksum: isSaved ? lastingChecksum(state, network) : undefined,
+  });
+  return own;
+}
+
+/** Ends this node's time as a keeper, and drops its copy. */
+export function dropCopy(parts: RoleParts, own: OwnAttachment): void {
+  parts.state.membership.readiness.leaveNetwork(own.network);
+  detach(parts, own, false);
+  own.holdsLasting = false;
+  own.file = undefined;
+  parts.clusterGossip.announceNetwork('leave', own.network, own.time);
+}
+
+/**
+ * Leaves a network without becoming an ordinary keeper: with `forget`, without lasting entries, or beside a member of 2.0.
+ *
+ * @param wipes - whether this is the last member's `forget`
+ * @returns whether lasting entries stay hidden here, although they are no frozen copy
+ */
+export function leave(
+  parts: RoleParts,
+  own: OwnAttachment,
+  forget: boolean,
+  wipes = false,
+): boolean {
+  const { clusterGossip, departures, frozen, state } = parts;
+  const { membership, options, replica, store } = state;
+  const { network } = own;
+  const hasEntries = store.sizeOf(keyspacesFor(network, 'network')) > 0;
+  const isSaved = options.file !== null && !forget;
+  const keptChecksum = isSaved ? lastingChecksum(state, network) : undefined;
+  membership.readiness.leaveNetwork(network);
+  // Even after `forget`, the entries stay for the processes that share the file, and deletes for a failed holder.
+  const isSpare =
+    forget &&
+    hasEntries &&
+    (savesForOthers(state, network) ||
+      (replica.liveLasting(network) === 0 && replica.failureReports.hasEverHeld(network)));
+  const isFrozen = hasEntries && !forget;
+  if (isFrozen) frozen.freeze(network);
+  else if (hasEntries) departures.sendLastWrites(network, isSpare);
+  own.forgets = forget && hasEntries;
+  own.holdsLasting = isFrozen && replica.liveLasting(network) > 0;
+  own.file = own.holdsLasting ? replica.file : undefined;
+  own.isHandingOver = departures.isHandingOver(network);
+  detach(parts, own, isFrozen || isSpare || isSaved);
+  if (wipes && hasEntries) own.wipedUpTo = own.endedUpTo;
+  clusterGossip.announceNetwork('leave', network, own.time, { keptChecksum });
+  return isSpare;
+}

@@ -1,0 +1,102 @@
+import type { Query } from '../../../memberlist/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import { checkName } from '../../store/names.ts';
+import { isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
+import { payloadOf } from '../../store/deadlines.ts';
+import type { TableEngine } from '../engine/engine.ts';
+import type { EntriesHead, EntryLine, KeeperLine } from './lines.ts';
+import { valueText } from '../../tables/file/tables-file-text.ts';
+
+/*
+ * Lets an operator's commands work on a network without members. They read and write through its keepers, which the
+ * program of such a node cannot.
+ */
+
+/** Answers `keepers`: the networks that this node keeps, or one of them, and the failed holders that may know more. */
+export function* keeperLines(
+  engine: TableEngine,
+  { network: only }: Query,
+): Generator<KeeperLine, void> {
+  const { attachments, replica, store } = engine.state;
+  const isWanted = (network: string): boolean => typeof only !== 'string' || network === only;
+  const hidden = [...store.hiddenGroups()].filter(({ keyspace }) => isLasting(keyspace));
+  for (const network of new Set(hidden.map(({ keyspace }) => networkOf(keyspace))))
+    if (isWanted(network)) engine.keepers.wake(network);
+  for (const network of [...attachments.keptNetworks].filter(isWanted)) {
+    const { keeps = 'fetching' } = attachments.own(network) ?? {};
+    yield { network, keeps, entries: replica.liveLasting(network) };
+  }
+  for (const network of [...engine.frozen.networks()].filter(isWanted))
+    yield { network, keeps: 'frozen', entries: replica.liveLasting(network) };
+  for (const line of replica.failureReports.idleHolders()) if (isWanted(line.network)) yield line;
+}
+
+/** Answers `restore`: this node becomes the keeper of a network that has no holder. @throws StateError if it has one */
+export function beginRestore({ frozen, keepers, state }: TableEngine, query: Query): KeeperLine[] {
+  const { attachments, life, options, replica } = state;
+  const network = String(query['network']);
+  life.assertWritable();
+  checkName('network', network, options.allowSlash);
+  keepers.wake(network);
+  const isHeld =
+    attachments.holderCount(network) > 0 ||
+    frozen.keeping(network) !== undefined ||
+    frozen.hasOldHolder(network);
+  if (isHeld || replica.failureReports.holders(network).length > 0)
+    throw new StateError('ERR_NETWORK_JOINED', `network ${network} has a holder`, { network });
+  keepers.beginRestore(network);
+  return [{ network, keeps: 'fetching', entries: 0 }];
+}
+
+/** Takes this node's entries for a whole copy, because an operator has written a backup, unless a holder is silent. */
+export function endRestore({ keepers, standings, state }: TableEngine, network: string): void {
+  if (state.replica.failureReports.holders(network).length > 0) return;
+  standings.of(network)?.gotCopy();
+  keepers.heardOfCompletion(network, false);
+}
+
+/** Answers `entries` for a network without members, if this node has a whole copy of it. */
+export function* keptEntryLines(
+  { keepers, state }: TableEngine,
+  {
+    network,
+    table,
+    key,
+    prefix,
+  }: Readonly<Record<'network' | 'table', string> & Record<'key' | 'prefix', string | undefined>>,
+  limit: number,
+): Generator<EntriesHead | EntryLine, void> {
+  const { attachments, expiry, replica, store } = state;
+  keepers.wake(network);
+  const { keeps } = attachments.held(network) ?? {};
+  if (keeps === undefined || attachments.memberCount(network) > 0) {
+    yield { isHere: false };
+    return;
+  }
+  const keyspaces = keyspacesFor(network, 'network');
+  const counts = keyspaces
+    .flatMap((it) => store.groupsOf(it))
+    .map(({ liveCounts }) => liveCounts.get(table) ?? 0);
+  const isDoubtful =
+    keeps === 'fetching' ||
+    (keeps !== 'live' && replica.failureReports.holders(network).length > 0);
+  yield {
+    isHere: true,
+    isSynced: true,
+    isJoining: isDoubtful,
+    entries: counts.reduce((a, b) => a + b, 0),
+  };
+  let left = limit;
+  for (const { entries } of keyspaces.flatMap((keyspace) => store.snapshot({ keyspace, table })))
+    for (const entry of key === undefined ? entries.range({ prefix }) : [entries.get(key)]) {
+      if (
+        entry?.isLive !== true ||
+        entry.group.state === 'gone' ||
+        (entry.deadline ?? Infinity) <= expiry.now()
+      )
+        continue;
+      if ((left -= 1) < 0) return;
+      const value = valueText(payloadOf(entry));
+      yield { key: entry.key, owner: entry.owner, value, expiresAt: entry.deadline ?? undefined };
+    }
+}

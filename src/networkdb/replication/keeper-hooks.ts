@@ -1,0 +1,23 @@
+import type { KeepRequest, NetworkEvent } from '../../codec/index.ts';
+import type { OwnAttachment } from '../replica/peers/attachments.ts';
+
+/** What replication asks of this node's keepers, and tells them (`node/keepers/keepers.ts`). */
+export interface KeeperHooks {
+  /** A holder asks this node to keep a network. @returns whether it is a holder now */
+  asked(network: string, from: string, request: KeepRequest): boolean;
+  /** Whether this node is about to drop its copy, so that nobody may count on it. */
+  isGoing(network: string): boolean;
+  /** Whether this node has just asked a member to keep a network. It asks one now if that is due. */
+  isRecruiting(network: string): boolean;
+  /** Whether a keeper may store one more entry. */
+  hasRoomFor(network: string, bytes: number): boolean;
+  /** A keeper has refused a write for lack of room. */
+  refusedWrite(own: OwnAttachment): void;
+  /** A member that has a tables file leaves the cluster. */
+  stoppedWithFile(member: string): void;
+  /** A member has left a network. */
+  heardOfLeave(event: NetworkEvent): void;
+  heardOfWipe(network: string, node: string, upTo: number): void;
+  /** A joiner asks whether this node has a network. */
+  wake(network: string): void;
+}

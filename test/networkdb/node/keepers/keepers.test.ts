@@ -1,0 +1,264 @@
+// A network's lasting entries are on two hosts, and the program of a keeper hardly notices.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Network, NetworkDBOptions } from '../../../../src/index.ts';
+import { utf8 } from '../../../../src/index.ts';
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
+import { programOf } from '../../../../testkit/released-program.ts';
+import { LAST_RELEASE } from '../../../../testkit/released.ts';
+import { needs } from '../../../support/releases.ts';
+import { slow } from '../../../support/slow.ts';
+
+const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
+
+const policies = (network: Network) => network.table('policies', utf8(), { lifetime: 'network' });
+const keptBy = ({ db }: SimNode): number => db.stats().tables.kept.entries;
+const keepersIn = ({ nodes }: World): string[] =>
+  nodes.filter((it) => it.isRunning && keptBy(it) > 0).map(({ name }) => name);
+const ingressAt = async ({ db }: SimNode): Promise<string | undefined> =>
+  policies(await db.joinNetwork('tenant', { timeoutMs: 15_000 })).get('ingress');
+
+type Hosts = [member: SimNode, keeper: SimNode, SimNode, SimNode];
+
+/** Runs a test with four hosts, of which the first is on the network `tenant`, and has flushed a policy there. */
+async function withTenant(
+  run: (world: World, hosts: Hosts, held: Network, warnings: string[]) => Promise<void>,
+  configs: readonly NetworkDBOptions[] = [],
+): Promise<void> {
+  await simulate({ seed: 1, checks: true }, async (world) => {
+    const warnings: string[] = [];
+    for (let at = 0; at < 4; at += 1) {
+      const { db } = await world.spawn({ config: configs[at] ?? {} });
+      await db.on('warning', ({ code }) => warnings.push(code)).joinNetwork('hosts');
+    }
+    const hosts = [...world.nodes] as Hosts;
+    const held = await hosts[0].db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    await held.flush();
+    await run(world, hosts, held, warnings);
+  });
+}
+
+function vanish(world: World, node: SimNode): void {
+  world.partition([[node]]);
+  node.crash();
+}
+
+// @shows copies-1
+test('a flushed write outlasts the loss of its only member, and then that of its keeper', async () => {
+  await withTenant(async (world, [member, keeper, , last], _, warnings) => {
+    vanish(world, member);
+    await world.sleep(20_000);
+    assert.deepEqual(keepersIn(world), ['n2', 'n3']);
+    keeper.crash();
+    assert.deepEqual([await ingressAt(last), warnings], ['deny', []]);
+  });
+});
+
+// @shows copies-3
+test('a keeper is in `holders`, but in no list of peers, and its program sees nothing', async () => {
+  await withTenant(async (world, [member, { db, name }], held) => {
+    held.table('endpoints', utf8()).set('web', 'v');
+    policies(held).set('egress', 'deny');
+    const { holders, missing } = await held.flush({ members: 1 });
+    await world.sleep(2_000);
+    assert.deepEqual([holders, missing, held.peers()], [[name], [], [member.name]]);
+    assert.deepEqual([db.networks(), db.network('tenant')], [['hosts'], undefined]);
+    assert.deepEqual([db.peers('tenant').length, db.stats().tables.entries], [1, 2]);
+  });
+});
+
+// @shows copies-3
+test('a frozen keeper delays one flush by half a second, and no other', async () => {
+  await withTenant(async (_, [, keeper], held) => {
+    keeper.pause(3_000);
+    const tookMs: number[] = [];
+    for (const value of ['a', 'b', 'c']) {
+      policies(held).set('egress', value);
+      tookMs.push(Math.round((await held.flush()).tookMs / 100) * 100);
+    }
+    assert.deepEqual(tookMs, [500, 0, 0]);
+  });
+});
+
+test("a keeper's file saves a flush, but a slow one holds it up only once", async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const { db } = await world.spawn();
+    const keeper = await world.spawn({
+      config: WITH_FILE,
+      files: new MemoryFiles({ syncMs: 3_000 }),
+    });
+    const held = await db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    await world.sleep(10_000);
+    const flushed = async (value: string, durable?: true) => {
+      policies(held).set('egress', value);
+      const { saved, tookMs } = await held.flush(durable && { durable });
+      return [saved, Math.floor(tookMs / 500)];
+    };
+    assert.deepEqual(
+      [await flushed('a'), await flushed('b')],
+      [
+        [[], 1],
+        [[], 0],
+      ],
+    );
+    assert.deepEqual((await flushed('c', true))[0], [keeper.name]);
+  });
+});
+
+// @shows copies-2
+test('a keeper that was frozen does not serve its old copy while the holders of the new one are silent', async () => {
+  await withTenant(async (world, [member, keeper, second, joiner], held) => {
+    keeper.pause(30_000);
+    await world.sleep(20_000);
+    policies(held).set('ingress', 'allow');
+    assert.deepEqual((await held.flush()).holders, [second.name]);
+    world.partition([[member, second]]);
+    await world.sleep(40_000);
+    await assert.rejects(ingressAt(joiner), { code: 'ERR_TIMEOUT' });
+    world.heal();
+    assert.equal(policies(await joiner.db.joinNetwork('tenant')).get('ingress'), 'allow');
+  });
+});
+
+test('a new keeper fetches the entries that were written before it was asked', async () => {
+  await withTenant(async (world, [member, keeper, next], held) => {
+    for (let at = 0; at < 50; at += 1) policies(held).set(`${at}`, 'v');
+    await held.flush();
+    keeper.crash();
+    await world.until(() => keptBy(next) > 0 || next.db.stats().tables.kept.networks > 0);
+    await world.sleep(100);
+    member.crash();
+    assert.equal(keptBy(next), 51);
+  });
+});
+
+test('the keeper goes once two members have stayed, and a visit moves nothing', async () => {
+  await withTenant(async (world, [, , visitor]) => {
+    (await visitor.db.joinNetwork('tenant')).leave();
+    await world.sleep(5_000);
+    assert.deepEqual(keepersIn(world), ['n2']);
+    await visitor.db.joinNetwork('tenant');
+    await world.sleep(140_000);
+    assert.deepEqual(keepersIn(world), []);
+  });
+});
+
+test("the last member's `forget` empties the keeper, also one that was cut off meanwhile", async () => {
+  await withTenant(async (world, [, keeper, next], held) => {
+    world.partition([[keeper]]);
+    await world.sleep(20_000);
+    held.leave({ forget: true });
+    await world.sleep(60_000);
+    world.heal();
+    await world.sleep(60_000);
+    assert.deepEqual([keepersIn(world), await ingressAt(next)], [[], undefined]);
+  });
+});
+
+test('a copy that outgrows every budget is given up and reported, until a member with room starts', async () => {
+  const small = { limits: { maxKeptBytes: 10_000 } };
+  await withTenant(
+    async (world, [{ db }], held) => {
+      for (let at = 0; at < 50; at += 1) policies(held).set(`${at}`, 'v');
+      await world.sleep(130_000);
+      assert.deepEqual(
+        [keepersIn(world), db.stats().tables.underReplicated],
+        [[], { networks: 1, names: ['tenant'] }],
+      );
+      await world.spawn();
+      await world.sleep(5_000);
+      assert.deepEqual([keepersIn(world), db.stats().tables.underReplicated.networks], [['n5'], 0]);
+    },
+    [{}, small, small, small],
+  );
+});
+
+test('a keeper that runs out of room gives its copy to another, without a warning', async () => {
+  await withTenant(
+    async (world, [, , next], held, warnings) => {
+      for (let at = 0; at < 30; at += 1) policies(held).set(`${at}`, 'v');
+      await world.sleep(10_000);
+      assert.deepEqual([keepersIn(world), keptBy(next), warnings], [['n3'], 31, []]);
+    },
+    [{}, { limits: { maxEntries: 20 } }],
+  );
+});
+
+test('a keeper without a file stops quietly after the member that has one', async () => {
+  await withTenant(
+    async (_world, hosts, _, warnings) => {
+      await Promise.all(hosts.map(({ db }) => db.stop()));
+      assert.deepEqual(warnings, []);
+    },
+    [WITH_FILE],
+  );
+});
+
+test('with `copies: 1`, nobody is asked', async () => {
+  await withTenant(
+    async (world) => {
+      await world.sleep(90_000);
+      assert.deepEqual(keepersIn(world), []);
+    },
+    [{ tables: { copies: 1 } }],
+  );
+});
+
+test('`db.forget()` ends the wait for silent holders, and a repeated join resolves', async () => {
+  await withTenant(async (world, [member, keeper, joiner]) => {
+    world.partition([[member, keeper]]);
+    await world.sleep(30_000);
+    await assert.rejects(ingressAt(joiner), { code: 'ERR_TIMEOUT' });
+    for (const { name } of [member, keeper]) await joiner.db.forget(name);
+    assert.equal(await ingressAt(joiner), undefined);
+    assert.equal(await joiner.db.joinNetwork('tenant'), joiner.db.network('tenant'));
+  });
+});
+
+slow(
+  '100 idle tenants without files outlast an upgrade and a rollback',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    const names = Array.from({ length: 100 }, (_, at) => `tenant-${at}`);
+    await simulate({ seed: 1 }, async (world) => {
+      const running = (): SimNode[] => world.nodes.filter(({ isRunning }) => isRunning);
+      const start = async (): Promise<void> => {
+        const { db } = await world.spawn({ join: running().length > 0 && running() });
+        await db.joinNetwork('hosts');
+      };
+      const visit = async (
+        { db }: SimNode,
+        expected: string | undefined,
+        next: string,
+      ): Promise<void> => {
+        for (const network of await Promise.all(names.map((it) => db.joinNetwork(it)))) {
+          assert.equal(policies(network).get('ingress'), expected, network.name);
+          policies(network).set('ingress', next);
+          network.leave();
+        }
+        await world.sleep(5_000);
+      };
+      const deploy = async (createDb: World['createDb']): Promise<void> => {
+        world.createDb = createDb;
+        for (const old of running()) {
+          await start();
+          await old.db.stop();
+          await old.stop();
+          await world.sleep(5_000);
+        }
+      };
+      world.createDb = create;
+      for (let at = 0; at < 3; at += 1) await start();
+      await visit(running()[0]!, undefined, 'old');
+      await deploy(undefined);
+      await visit(running()[1]!, 'old', 'new');
+      await deploy(create);
+      await visit(running()[2]!, 'new', 'old again');
+    });
+  },
+);

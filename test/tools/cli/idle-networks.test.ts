@@ -1,0 +1,75 @@
+// The commands on networks that have no member.
+import assert from 'node:assert/strict';
+
+import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
+import { json } from '../../../src/networkdb/index.ts';
+import { DbCluster } from '../../../testkit/cluster.ts';
+import { runCommand, settleFully } from '../../support/command.ts';
+import { slow } from '../../support/slow.ts';
+
+const KEY = '07'.repeat(32);
+
+async function start(options: NetworkDBOptions = {}) {
+  const cluster = new DbCluster();
+  const members = await cluster.spawnJoinedDbs(6, { ...options, encryption: { keys: [KEY] } });
+  for (const { db } of members)
+    await settleFully(cluster, db.on('warning', () => undefined).joinNetwork('hosts'));
+  const sleep = (ms: number): Promise<void> =>
+    settleFully(cluster, new Promise((resolve) => void cluster.clock.schedule(ms, resolve)));
+  const visit = async (at: number, name: string, plan?: string): Promise<string | undefined> => {
+    const network = await settleFully(cluster, members[at]!.db.joinNetwork(name));
+    const settings = network.table('settings', json<string>(), { lifetime: 'network' });
+    if (plan !== undefined) settings.set('plan', plan);
+    const found = settings.get('plan');
+    network.leave();
+    await sleep(2_000);
+    return found;
+  };
+  const run = (args: readonly string[], input = KEY) =>
+    runCommand(cluster, [...args, '--seed', '10.1.0.1', '--key-file', '-'], {
+      input,
+      piped: KEY,
+    });
+  return { members, run, sleep, visit };
+}
+
+slow('get, set and delete work on an idle network', async () => {
+  const { run, visit } = await start();
+  await visit(1, 'acme', 'free');
+  assert.match((await run(['get', 'acme', 'settings', 'plan'])).output, /free/);
+  assert.equal((await run(['set', 'acme', 'settings', 'plan', '"gold"'])).exitCode, 0);
+  assert.equal(await visit(0, 'acme'), 'gold');
+  assert.equal((await run(['delete', 'acme', 'settings', 'plan'])).exitCode, 0);
+  assert.equal(await visit(3, 'acme'), undefined);
+});
+
+slow('import restores idle networks into a new cluster, all or one', async () => {
+  const old = await start();
+  for (const name of ['acme', 'initech']) await old.visit(1, name, name);
+  const backup = (await old.run(['export'])).output;
+  const { run, visit } = await start();
+  assert.equal((await run(['import', 'file', '--network', 'acme'], backup)).exitCode, 0);
+  assert.doesNotMatch((await run(['export'])).output, /initech/);
+  assert.equal((await run(['import', 'file'], backup)).exitCode, 0);
+  assert.deepEqual([await visit(2, 'acme'), await visit(3, 'initech')], ['acme', 'initech']);
+});
+
+slow('export fails, and names the idle network whose holders are all silent', async () => {
+  const { members, run, sleep, visit } = await start();
+  await visit(1, 'acme', 'gold');
+  await visit(0, 'initech', 'free');
+  for (const { runtime } of members.slice(1, 3)) runtime.pause(600_000);
+  await sleep(30_000);
+  const { exitCode, told } = await run(['export']);
+  const gaps = told.filter((it) => it.includes('may have newer entries')).join();
+  assert.deepEqual([exitCode, gaps.includes('acme'), gaps.includes('initech')], [1, true, false]);
+});
+
+slow('status names a network that has too few copies', async () => {
+  const { run, sleep, visit } = await start({ limits: { maxKeptBytes: 0 } });
+  await visit(1, 'acme', 'gold');
+  await sleep(130_000);
+  const { exitCode, output } = await run(['status', '--json']);
+  assert.equal(exitCode, 1);
+  assert.match(output, /"code": ?"copies"[^]*acme/);
+});
