@@ -213,6 +213,7 @@ function addLinks(add: Add): void {
   add('linkGreeting', { ...greeting, since: 2, address: '10.0.0.1:7946' });
   const ack = { number: 300, isLeaving: false, isJoining: true, fullSize: 5, lacking: [0, 9] };
   const item = add('writeAck', ack);
+  add('writeAck', { ...ack, date: 1_800_000_000 });
   const channel = [LANE.channel, 'prod', 'news'];
   const frames = [
     { lane: [LANE.confirmations, 'prod', ''], itemBytes: item.length, bytes: item },
