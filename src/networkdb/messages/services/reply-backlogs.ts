@@ -1,23 +1,23 @@
 import type { LaneId } from '../../../codec/index.ts';
-import type { Timer } from '../../../runtime/index.ts';
 import { Fifo } from '../../../runtime/index.ts';
-import type { Lane } from '../../links/lane.ts';
 import type { Links } from '../../links/links.ts';
+import { MAX_QUEUED_BYTES } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
 import { replyLanesOf } from './large-replies.ts';
 
 /*
- * Back-pressure for calls. While a service's replies to one caller fill their lane, that caller's further requests to
- * the service wait, and its lane of requests is paused. So a service runs no faster than its replies leave.
+ * Back-pressure for calls. While a service has a link's worth of replies queued for one caller, that caller's further
+ * requests to the service wait, and its lane of requests is paused. So a service runs no faster than its replies leave.
+ * The threshold is high because calls begin in order: a small call waits behind the large ones that are held back.
  *
  * An asynchronous handler adds its reply only later. If all waiting requests began as soon as there was room, their
- * replies would come in one burst. So only as many run at once as would fill `BATCH_BYTES` with replies of the latest
- * size. A call counts for at most `BATCH_MS`, so that handlers which never answer hold nobody up.
+ * replies would come in one burst. So each call that has waited takes room for a reply of the latest size until it has
+ * answered, or for `RESERVED_MS` at most, so that handlers which never answer hold nobody up.
  */
 
-type Context = Uses<'life'>;
+type Context = Uses<'clock' | 'life'>;
 
-type Port = Pick<Links, 'fullLane' | 'hasRoomOnAllLanes' | 'pause' | 'untilRoom'>;
+type Port = Pick<Links, 'loadOf' | 'pause' | 'queuedBytes' | 'takesCalls'>;
 
 /** A request, as far as back-pressure needs to know it. */
 interface PacedRequest {
@@ -30,17 +30,16 @@ interface Backlog<Request> {
   readonly caller: string;
   readonly replyLanes: readonly LaneId[];
   readonly waiting: Fifo<Request>;
-  /** The requests that have begun after waiting, and have no answer yet. */
-  readonly batch: Set<Request>;
-  batchSize: number;
-  batchTimer: Timer | null;
-  isAwaitingRoom: boolean;
-  isReleasing: boolean;
+  /** The calls that have room reserved, with the times at which they began, oldest first. */
+  readonly reserved: Map<Request, number>;
+  /** The mean size of the queued replies, when there last were any. */
+  replyBytes: number;
   resume: (() => void) | null;
 }
 
-const BATCH_BYTES = 67_108_864;
-const BATCH_MS = 1_000;
+/** How often a backlog looks for room. No link sends `MAX_QUEUED_BYTES` in this time. */
+const CHECK_MS = 10;
+const RESERVED_MS = 1_000;
 
 /** Holds back the requests whose replies could not be sent yet. It keeps each caller's order. */
 export class ReplyBacklogs<Request extends PacedRequest> {
@@ -65,19 +64,17 @@ export class ReplyBacklogs<Request extends PacedRequest> {
     const { resume } = backlog;
     backlog.resume = this.#links.pause(backlog.caller, request.lane);
     resume?.();
-    this.#release(backlog);
   }
 
   /** Call this when a request has its answer, or will get none. */
   ended(request: Request): void {
-    const backlog = this.#backlogOf(request);
-    if (backlog?.batch.delete(request) === true) this.#release(backlog);
+    this.#backlogOf(request)?.reserved.delete(request);
   }
 
   /** Holds nothing back any more. A node that stops calls this, and refuses the requests. */
   end(): void {
     this.#hasEnded = true;
-    for (const backlog of [...this.#backlogs.values()]) this.#release(backlog);
+    for (const [key, backlog] of [...this.#backlogs]) this.#release(key, backlog);
   }
 
   #backlogOf({ call, lane }: Request): Backlog<Request> | undefined {
@@ -85,68 +82,48 @@ export class ReplyBacklogs<Request extends PacedRequest> {
   }
 
   #openIfFull({ call: { from: caller }, lane }: Request): Backlog<Request> | undefined {
-    if (this.#hasEnded || this.#links.hasRoomOnAllLanes(caller)) return undefined;
-    const replyLanes = replyLanesOf(lane);
-    if (this.#links.fullLane(caller, replyLanes) === undefined) return undefined;
+    if (this.#links.queuedBytes(caller) < MAX_QUEUED_BYTES) return undefined;
     const backlog: Backlog<Request> = {
       caller,
-      replyLanes,
+      replyLanes: replyLanesOf(lane),
       waiting: new Fifo(),
-      batch: new Set(),
-      batchSize: 1,
-      batchTimer: null,
-      isAwaitingRoom: false,
-      isReleasing: false,
+      reserved: new Map(),
+      replyBytes: 0,
       resume: null,
     };
-    this.#backlogs.set(keyOf(caller, lane), backlog);
+    if (this.#hasRoom(backlog)) return undefined;
+    const key = keyOf(caller, lane);
+    this.#backlogs.set(key, backlog);
+    this.#state.life.after(CHECK_MS, () => this.#release(key, backlog));
     return backlog;
   }
 
-  #release(backlog: Backlog<Request>): void {
-    if (backlog.isReleasing) return;
-    backlog.isReleasing = true;
-    let last: Request | undefined;
-    while (backlog.waiting.length > 0 && this.#mayBegin(backlog)) {
-      last = backlog.waiting.take() as Request;
-      backlog.batch.add(last);
-      this.#begin(last);
+  #release(key: string, backlog: Backlog<Request>): void {
+    const { clock, life } = this.#state;
+    const { reserved, waiting } = backlog;
+    if (this.#backlogs.get(key) !== backlog) return;
+    const now = clock.now();
+    for (const [request, beganAt] of reserved) {
+      if (now - beganAt < RESERVED_MS) break;
+      reserved.delete(request);
     }
-    backlog.isReleasing = false;
-    if (last === undefined || backlog.waiting.length > 0) return;
-    this.#backlogs.delete(keyOf(backlog.caller, last.lane));
-    backlog.batchTimer?.cancel();
+    while (waiting.length > 0 && this.#hasRoom(backlog)) {
+      const request = waiting.take() as Request;
+      reserved.set(request, now);
+      this.#begin(request);
+    }
+    if (waiting.length > 0) return void life.after(CHECK_MS, () => this.#release(key, backlog));
+    this.#backlogs.delete(key);
     backlog.resume?.();
   }
 
-  /** Whether the next request may begin. If not, this arranges another `#release`. */
-  #mayBegin(backlog: Backlog<Request>): boolean {
+  #hasRoom(backlog: Backlog<Request>): boolean {
+    const { caller, replyLanes, reserved } = backlog;
     if (this.#hasEnded) return true;
-    const full = this.#links.fullLane(backlog.caller, backlog.replyLanes);
-    if (full !== undefined) this.#awaitRoom(backlog, full);
-    else if (backlog.batch.size < backlog.batchSize) return true;
-    else this.#awaitBatch(backlog);
-    return false;
-  }
-
-  #awaitRoom(backlog: Backlog<Request>, { costBytes, count, id }: Lane): void {
-    backlog.batchSize = Math.ceil(BATCH_BYTES / (costBytes / count));
-    if (backlog.isAwaitingRoom) return;
-    backlog.isAwaitingRoom = true;
-    const lookAgain = (): void => {
-      backlog.isAwaitingRoom = false;
-      this.#release(backlog);
-    };
-    // The wait rejects only when the node closes.
-    this.#links.untilRoom(backlog.caller, id, {}).then(lookAgain, () => undefined);
-  }
-
-  #awaitBatch(backlog: Backlog<Request>): void {
-    backlog.batchTimer ??= this.#state.life.after(BATCH_MS, () => {
-      backlog.batchTimer = null;
-      backlog.batch.clear();
-      this.#release(backlog);
-    });
+    const { costBytes, count } = this.#links.loadOf(caller, replyLanes);
+    if (count > 0 && !this.#links.takesCalls(caller)) return false;
+    if (count > 0) backlog.replyBytes = costBytes / count;
+    return costBytes + reserved.size * backlog.replyBytes < MAX_QUEUED_BYTES;
   }
 }
 

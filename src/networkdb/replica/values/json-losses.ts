@@ -28,6 +28,11 @@ const CURES: ReadonlyMap<string, string> = new Map([
   ['ArrayBuffer', 'convert it to base64'],
   ['SharedArrayBuffer', 'convert it to base64'],
   ['URLSearchParams', 'convert it to text'],
+  ['Blob', 'read it first'],
+  ['File', 'read it first'],
+  ['Request', 'read it first'],
+  ['Response', 'read it first'],
+  ['FormData', 'convert it with Object.fromEntries()'],
   ['Headers', 'convert it with Object.fromEntries()'],
 ]);
 
@@ -81,6 +86,7 @@ function lossOfInstance(value: object): Loss | null {
   if (ArrayBuffer.isView(value))
     return lossOf(`a typed array (${tag})`, 'convert it to an array or to base64');
   if (tag === 'Number') return lossIn(Number(value), 0);
+  if (/Iterator|Generator$/.test(tag)) return lossOf('an iterator', 'convert it to an array');
   const cure = CURES.get(tag);
   return cure === undefined ? null : lossOf(`${tag.startsWith('A') ? 'an' : 'a'} ${tag}`, cure);
 }
@@ -90,7 +96,8 @@ function isInvalidDate(value: object): boolean {
   return isDate && Number.isNaN(Number(value)) && (value as Date).toJSON() === (null as unknown);
 }
 
-function tagOf(value: object): string {
+/** The built-in tag of a value, such as `Map`. */
+export function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 

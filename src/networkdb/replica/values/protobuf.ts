@@ -1,6 +1,8 @@
 import { StateError, tolerateFields } from '../../../runtime/index.ts';
 import { checkArgument, FLAG, integer, withMethods } from '../../arguments.ts';
 import type { TableCodec } from './codecs.ts';
+import { fieldOfPath } from './field-path.ts';
+import { tagOf } from './json-losses.ts';
 import { processWarner } from '../../../runtime/node/index.ts';
 
 /*
@@ -43,7 +45,7 @@ export interface ProtobufOptions {
  * @remarks `T` is not checked against the type. Reads return the result of the type's `decode`: a message
  * instance, with defaults for absent fields on its prototype and 64-bit integers as configured in
  * protobufjs. Unknown fields are dropped, so writing a value back loses any fields that a newer peer
- * added. `verify` checks only field types.
+ * added. `verify` checks field types, but not whether an integer fits its field.
  */
 export function protobuf<T extends object>(
   type: ProtobufType,
@@ -75,6 +77,7 @@ export function protobuf<T extends object>(
       check(value);
       const encoded = type.encode(value).finish();
       checkSize(encoded.length);
+      if (verify) refuseLosses(value, () => type.decode(encoded));
       return encoded;
     },
     decode: (value: Uint8Array): T => {
@@ -86,4 +89,40 @@ export function protobuf<T extends object>(
   });
 }
 
+/**
+ * Throws for what `verify` lets pass although protobufjs would change it: a lone surrogate, or an object whose contents
+ * are no fields. The type may ignore that field, and other libraries can write such objects. So each is read back.
+ */
+function refuseLosses(message: object, readBack: () => object): void {
+  const path: string[] = [];
+  const seen = new Set<unknown>();
+  const check = (what: string, isKept: (read: unknown) => boolean): void => {
+    try {
+      const read = path.reduce<unknown>((at, key) => Reflect.get(Object(at), key), readBack());
+      if (read === undefined || isKept(read)) return;
+    } catch {
+      // The message does not read back at all.
+    }
+    const field = fieldOfPath(path);
+    const text = `${field === undefined ? 'the value' : `the field ${field}`} ${what}, which protobuf cannot hold`;
+    throw new StateError('ERR_TABLE_CODEC', text, field === undefined ? {} : { field });
+  };
+  const visit = (value: unknown): void => {
+    if (typeof value === 'string' && !value.isWellFormed())
+      check('has a lone surrogate', (read) => read === value);
+    if (typeof value !== 'object' || value === null) return;
+    if (ArrayBuffer.isView(value) || seen.has(value)) return;
+    seen.add(value);
+    const tag = value.constructor === Object ? '' : tagOf(value);
+    if (OPAQUE_TAGS.includes(tag)) return check(`is a ${tag}`, (read) => tagOf(read) === tag);
+    for (const key of Object.keys(value)) {
+      path.push(key);
+      visit(Reflect.get(value, key));
+      path.pop();
+    }
+  };
+  visit(message);
+}
+
+const OPAQUE_TAGS = ['Map', 'Set', 'Date', 'Promise'];
 const DEFAULT_MAX_BYTES = 1_048_576;

@@ -12,6 +12,7 @@ import { slow } from '../../../support/slow.ts';
 const MIB = 2 ** 20;
 const ASK = new Uint8Array(1);
 const IMAGE = new Uint8Array(MIB);
+const ALBUM = new Uint8Array(8 * MIB);
 
 type Images = Service<Uint8Array, Uint8Array>;
 
@@ -56,18 +57,27 @@ function burst(caller: Images, count: number, request = ASK): Promise<(GossipErr
 const failuresOf = async (calls: ReturnType<typeof burst>): Promise<GossipError[]> =>
   (await calls).filter((it) => it !== null);
 
-test('calls begin in order, and no faster than their replies leave', async () => {
+slow('calls begin in order, and no faster than their replies leave', async () => {
   await withService(async ({ caller, queuedBytes, server, warnings }) => {
     const [order, queued] = [[] as number[], [] as number[]];
     server.serve(([number]) => {
       order.push(number!);
       queued.push(queuedBytes());
-      return IMAGE;
+      return ALBUM;
     });
     const numbers = Array.from({ length: 12 }, (_, at) => at);
     await Promise.all(numbers.map((at) => caller.call('n2', Uint8Array.of(at))));
     assert.deepEqual([order, warnings], [numbers, []]);
-    assert.ok(Math.max(...queued) < 5 * MIB, `${Math.max(...queued)} bytes were queued`);
+    assert.ok(Math.max(...queued) < 64 * MIB, `${Math.max(...queued)} bytes were queued`);
+  });
+});
+
+test('a small call passes the large replies of its service', async () => {
+  await withService(async ({ caller, server, world }) => {
+    world.network.setBandwidth(world.node('n2').host, 5 * MIB);
+    server.serve(({ length }) => (length === 1 ? IMAGE : ASK));
+    void burst(caller, 40);
+    await caller.call('n2', new Uint8Array(2), { timeoutMs: 200 });
   });
 });
 
@@ -96,25 +106,25 @@ slow('requests that have waited do not all begin at once', async () => {
       most = Math.max(most, queuedBytes());
       return IMAGE;
     });
-    const first = burst(caller, 20);
+    const first = burst(caller, 70);
     await world.sleep(100);
     assert.deepEqual([await failuresOf(burst(caller, 150)), await failuresOf(first)], [[], []]);
-    assert.ok(most < 75 * MIB, `${most} bytes were queued`);
+    assert.ok(most < 90 * MIB, `${most} bytes were queued`);
   });
 });
 
-test('a backlog delays no other service, and a stop refuses the calls that wait', async () => {
+slow('a backlog delays no other service, and a stop refuses the calls that wait', async () => {
   await withService(async ({ caller, server, world }) => {
-    world.network.setBandwidth(world.node('n2').host, 4 * MIB);
+    world.network.setBandwidth(world.node('n2').host, 64 * MIB);
     let begun = 0;
     server.serve(() => ((begun += 1), IMAGE));
     serviceOf(world, 'n2', 'prices').serve(() => ASK);
-    const calls = burst(caller, 40);
+    const calls = burst(caller, 120);
     await world.sleep(100);
     await serviceOf(world, 'n1', 'prices').call('n2', ASK, { timeoutMs: 500 });
     await world.node('n2').db.stop();
     const failures = await failuresOf(calls);
-    assert.ok(begun < 10 && failures.length === 40 - begun, `${begun}, ${failures.length}`);
+    assert.ok(begun < 100 && failures.length === 120 - begun, `${begun}, ${failures.length}`);
     for (const { code, fields } of failures)
       assert.deepEqual([code, fields['mayHaveRun']], ['ERR_CALL_REFUSED', false]);
   });
@@ -123,7 +133,7 @@ test('a backlog delays no other service, and a stop refuses the calls that wait'
 slow('handlers that never answer hold up no waiting request for long', async () => {
   await withService(async ({ caller, server, world }) => {
     server.serve(({ length }) => (length === 1 ? IMAGE : new Promise<never>(() => undefined)));
-    void burst(caller, 6);
+    void burst(caller, 70);
     void burst(caller, 100, new Uint8Array(2));
     const startedAt = world.now;
     await caller.call('n2', ASK);

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 
+import protobufjs from 'protobufjs';
+
 import type { GossipError } from '../../../../src/index.ts';
-import { json, utf8 } from '../../../../src/index.ts';
+import { json, protobuf, utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 
 class Registry extends Map<string, number> {
@@ -22,6 +24,9 @@ const LOST: readonly (readonly [string, unknown])[] = [
   ['an Error', new Error('no stock')],
   ['an Error', Object.assign(new RangeError('no stock'), { code: 'E_STOCK' })],
   ['an Error', runInNewContext('new Error("no stock")')],
+  ['an iterator', new Map().values()],
+  ['an iterator', [1].values().map(String)],
+  ['a Blob', new Blob(['text'])],
   ['a RegExp', /^eve/],
   ['NaN', NaN],
   ['Infinity', Infinity],
@@ -82,6 +87,25 @@ test('utf8() refuses a lone surrogate, and says where it is', () => {
   const cut = 'ok 😀'.slice(0, 4);
   assert.throws(() => utf8().encode(cut), { code: 'ERR_TABLE_CODEC', message: /at index 3,/ });
   assert.equal(utf8().decode(utf8().encode('ok 😀')), 'ok 😀');
+});
+
+test('protobuf() refuses what it would lose, but not in a field that its type ignores', () => {
+  const { root } = protobufjs.parse(`
+    syntax = "proto3";
+    message Stamp { int64 seconds = 1; }
+    message Shop { string name = 1; map<string, int32> prices = 2; Stamp opened = 3; }
+  `);
+  const codec = protobuf(root.lookupType('Shop'));
+  for (const [value, message] of [
+    [{ prices: new Map([['tea', 3]]) }, /^the field prices is a Map/],
+    [{ opened: new Date(0) }, /^the field opened is a Date/],
+    [{ name: 'ok \ud83d' }, /^the field name has a lone surrogate/],
+    [Promise.resolve({}), /^the value is a Promise/],
+  ] as const)
+    assert.throws(() => codec.encode(value), { code: 'ERR_TABLE_CODEC', message });
+  const row = { name: 'shop', prices: { tea: 3 }, loadedAt: new Date(0), owner: {} };
+  row.owner = { shops: [row] };
+  assert.deepEqual(codec.encode(row), codec.encode({ name: 'shop', prices: { tea: 3 } }));
 });
 
 test('a write, a message, a request and a reply are all refused, and change nothing', async () => {
