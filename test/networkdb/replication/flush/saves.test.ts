@@ -163,6 +163,26 @@ test('a flush asks the file of a member that joins while it waits', async () => 
   });
 });
 
+for (const fault of [null, 'full', 'hangs'] as const) {
+  test(`a keeper's file gets half a second, and fails only a durable flush: ${fault}`, async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = disk();
+      await startOn(world, files, { name: 'other' });
+      const { network, settings } = await startOn(world, null);
+      await world.sleep(2_000);
+      files.fault = fault;
+      for (const mostMs of [600, 50]) {
+        settings.set('vat', String(mostMs));
+        const { saved, tookMs } = await network.flush();
+        assert.deepEqual(saved, fault === null ? ['n1'] : []);
+        assert.ok(tookMs < mostMs, `${tookMs} ms`);
+      }
+      const durable = network.flush({ durable: true, timeoutMs: 2_000 });
+      await (fault === null ? durable : assert.rejects(durable, /tables file/));
+    });
+  });
+}
+
 test('a flush waits for the takeover of a shared file whose holder has been killed', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const disks = shared();
