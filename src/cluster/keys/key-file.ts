@@ -172,6 +172,20 @@ export class KeyFile {
     this.#sync();
   }
 
+  /** Calls back once the running reads and writes have ended, or after a second, so that a sick disk holds nobody up. */
+  afterWrites(done: () => void): void {
+    if (!this.#isBusy) return done();
+    let isOver = false;
+    const end = (): void => {
+      if (isOver) return;
+      isOver = true;
+      limit.cancel();
+      done();
+    };
+    const limit = this.#context.ports.clock.schedule(LAST_WRITE_MS, end);
+    this.#waiting.push(end);
+  }
+
   /** Saves the age of the key, so that it outlasts a restart of all members. Only a schedule begins a state for that. */
   saveAge(): void {
     const hasSchedule = this.#context.config.encryption.rotateEveryMs !== false;

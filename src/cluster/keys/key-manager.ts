@@ -62,6 +62,8 @@ export class KeyManager {
   readonly #schedule: Ticker | null = null;
   #telling: Ticker | null = null;
   #isRunning = false;
+  /** Whether an answer waits for a write of the key file. */
+  #awaitsFile = false;
 
   constructor(context: Context, saved: SavedKeys | null) {
     this.#context = context;
@@ -179,7 +181,19 @@ export class KeyManager {
     if (reaction.asks === true) requests.ask(from);
     if (reaction.withholds === true) this.#onWithheld(token);
     const holdsBack = kind === 'step' && coordinator.isSaving;
-    if (reaction.answers === true && !holdsBack) transport.send(from, envelope, 'answer', token);
+    if (reaction.answers !== true || holdsBack) return;
+    // A revocation that has resolved must outlast a power cut, so its last step is confirmed once it is saved. The
+    // coordinator's repeats get no answer meanwhile. A stream cannot wait.
+    const { isRevoking, step } = store.keys.state;
+    const answer = (): void => transport.send(from, envelope, 'answer', token);
+    const isLastStep = kind === 'step' && isRevoking && step === 'removed';
+    if (this.file === null || !isLastStep || envelope.isStream === true) return answer();
+    if (this.#awaitsFile) return;
+    this.#awaitsFile = true;
+    this.file.afterWrites(() => {
+      this.#awaitsFile = false;
+      if (this.#isRunning && !coordinator.isSaving) answer();
+    });
   }
 
   /** Decrypts again with the key that a peer's refusal names, if it is an operator's key that has left our keyring. */

@@ -28,7 +28,7 @@ export class KeyStreams {
     request: Uint8Array,
     done: (outcome: KeyStreamOutcome) => void,
   ): () => void {
-    const { counters, ports } = this.#context;
+    const { config, counters, ports } = this.#context;
     counters.add('keys.streams');
     let connection: StreamConnection | null = null;
     let isSilent = true;
@@ -42,7 +42,8 @@ export class KeyStreams {
       end();
       done(outcome);
     };
-    const timer = ports.clock.schedule(STREAM_MS, () => settle('failed'));
+    const timeoutMs = Math.max(STREAM_MS, config.limits.streamTimeoutMs);
+    const timer = ports.clock.schedule(timeoutMs, () => settle('failed'));
     this.#open.add(end);
     const dialled = ports.transport.dial(to, {
       onData: (bytes) => {
@@ -98,5 +99,5 @@ function succeeds(read: (bytes: Uint8Array) => void, bytes: Uint8Array): boolean
   }
 }
 
-/** The time for connecting, the handshake and the reply, which are three small round trips. */
+/** The least time for connecting, the handshake and the reply, which are three small round trips. */
 const STREAM_MS = 5000;

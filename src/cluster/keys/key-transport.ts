@@ -6,17 +6,22 @@ import {
   keyMessageNonce,
   NO_BYTES,
   readUint32,
+  ringKeyOf,
   wireKeyLengths,
   writeUint32,
 } from '../../codec/index.ts';
 import type { Uses } from '../../memberlist/index.ts';
 import { sharesTime } from '../../memberlist/index.ts';
 import type { Address, StreamConnection } from '../../runtime/index.ts';
-import { formatAddress } from '../../runtime/index.ts';
+import { formatAddress, sameAddress, sample } from '../../runtime/index.ts';
 import { decodeKeyBody, encodeKeyBody } from '../key-state/key-body.ts';
 import { readsIds, sayingReadsIds, withKeyIds, withKeys } from '../key-state/key-ids.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
-import { answersRequest, KEY_MESSAGE_KINDS } from '../key-state/key-message.ts';
+import {
+  answersRequest,
+  FIRST_REQUEST_TOKEN,
+  KEY_MESSAGE_KINDS,
+} from '../key-state/key-message.ts';
 import { openingKeys } from '../key-state/outgoing.ts';
 import { includesKey, usableKeys } from '../key-state/state.ts';
 import type { KeyStore } from './key-store.ts';
@@ -39,6 +44,8 @@ export interface Envelope {
   readonly key: RingKey;
   /** If set, this function sends the body back the way that a message came. */
   readonly carry?: ((body: Uint8Array) => void) | undefined;
+  /** Whether that way is a stream, which closes once the message has been heard. */
+  readonly isStream?: boolean;
 }
 
 /** The part of the key manager that gets the messages. */
@@ -67,6 +74,8 @@ export class KeyTransport {
   readonly #streams: KeyStreams;
   /** The token of each fetch that is under way, by its peer, key and subject. */
   readonly #fetches = new Map<string, number>();
+  /** The rotation whose step we could not read, and when we first saw that or last asked a third member. */
+  #loan: { readonly newKey: string; at: number } | null = null;
 
   constructor(context: Context, store: KeyStore, listener: KeyListener) {
     const { config, datedNonces, ports } = context;
@@ -129,8 +138,11 @@ export class KeyTransport {
       if (write === undefined) ports.transport.sendPacket(from, answer);
       else write(answer);
     };
-    if (whole === null) this.#fetch(message, { key, carry }, from);
-    else this.#listener.hear(message, { key, carry }, from);
+    const isStream = write !== undefined;
+    if (whole !== null) return this.#listener.hear(message, { key, carry, isStream }, from);
+    if (!this.#isWorthFetching(message, key)) return;
+    this.#fetch(from, key, message, (body) => this.#hearRecord(body, { key, carry }, from));
+    if (message.kind === 'step') this.#borrow(opened.body, message, { key, carry }, from);
   }
 
   /** Serves a stream that begins like a key message, and returns the function that takes its bytes. */
@@ -139,7 +151,7 @@ export class KeyTransport {
     const keys = (): readonly RingKey[] => openingKeys(this.#store.keys);
     const serve = (request: Uint8Array, key: RingKey, carry: (body: Uint8Array) => void): void => {
       const subject = decodeFetch(request);
-      if (subject === null) this.#hearRecord(request, { key, carry }, remote);
+      if (subject === null) this.#hearRecord(request, { key, carry, isStream: true }, remote);
       else if (this.#listener.repeats(subject, key)) carry(this.#body(subject, key));
     };
     const onDatagram = (datagram: Uint8Array): void => {
@@ -188,18 +200,42 @@ export class KeyTransport {
     else this.#listener.hear(message, envelope, from);
   }
 
-  #fetch(message: KeyMessage, envelope: Envelope, from: Address): void {
-    const { kind, token } = message;
-    const { key } = envelope;
-    const id = `${formatAddress(from)} ${key.fingerprint} ${kind} ${token}`;
+  /** What `#isReplay()` has not checked must answer a question that is still open. */
+  #isWorthFetching(message: KeyMessage, key: RingKey): boolean {
+    const isChecked = message.kind !== 'ask' && includesKey(usableKeys(this.#store.keys), key);
+    return (isChecked || answersRequest(message)) && this.#listener.wants(message);
+  }
+
+  #fetch(from: Address, key: RingKey, subject: Subject, onBody: (body: Uint8Array) => void): void {
+    const id = `${formatAddress(from)} ${key.fingerprint} ${subject.kind} ${subject.token}`;
     if (this.#fetches.has(id) || this.#fetches.size >= MAX_FETCHES) return;
-    // What `#isReplay()` has not checked must answer a question that is still open.
-    const isChecked = kind !== 'ask' && includesKey(usableKeys(this.#store.keys), key);
-    if (!(isChecked || answersRequest(message)) || !this.#listener.wants(message)) return;
-    this.#fetches.set(id, token);
-    this.#streams.exchange(from, key, encodeFetch(message), (outcome) => {
+    this.#fetches.set(id, subject.token);
+    this.#streams.exchange(from, key, encodeFetch(subject), (outcome) => {
       this.#fetches.delete(id);
-      if (outcome instanceof Uint8Array) this.#hearRecord(outcome, envelope, from);
+      if (outcome instanceof Uint8Array) onBody(outcome);
+    });
+  }
+
+  /**
+   * No stream may pass between us and a coordinator. So while a step stays unreadable, we ask one other member after
+   * another for its keys. They only stand in for the ids of that step, so the lender has no say in it.
+   */
+  #borrow(step: Uint8Array, { state }: KeyMessage, envelope: Envelope, from: Address): void {
+    const { ports, table } = this.#context;
+    const now = ports.clock.now();
+    if (this.#loan?.newKey !== state.newKey) this.#loan = { newKey: state.newKey, at: now };
+    if (now - this.#loan.at < LOAN_MS) return;
+    this.#loan.at = now;
+    const others = table.peers().filter(({ address }) => !sameAddress(address, from));
+    const [lender] = sample(ports.random, others, 1);
+    if (lender === undefined) return;
+    const subject = { kind: 'answer', token: FIRST_REQUEST_TOKEN } as const;
+    this.#fetch(lender.address, envelope.key, subject, (body) => {
+      const lent = this.#decode(body);
+      const named = lent === null ? [] : [lent.primary, lent.other, ...lent.admitting];
+      const keys = named.flatMap((it) => (it?.bytes ? ringKeyOf(it.bytes) : []));
+      const whole = withKeys(step, [...usableKeys(this.#store.keys), ...keys]);
+      if (whole !== null) this.#hearRecord(whole, envelope, from);
     });
   }
 
@@ -244,5 +280,6 @@ function decodeFetch(record: Uint8Array): Subject | null {
 }
 
 const FETCH_BYTES = 5;
+const LOAN_MS = 1500;
 /** Maximum concurrent fetches. The sender of a message that finds no room repeats it. */
 const MAX_FETCHES = 64;

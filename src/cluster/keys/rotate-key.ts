@@ -125,7 +125,7 @@ export async function rotateKey(
     const who =
       missing.length === 0
         ? `${cause}; the old key stays in use`
-        : `${listed(missing)} did not confirm the new key; ${outcome}, so check with networkdb keys`;
+        : `${listed(missing)} did not confirm the new key, which needs TCP; ${outcome}, so check with networkdb keys`;
     const text = `the key was not rotated within ${timeoutMs} ms: ${who}`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
   });
@@ -151,10 +151,13 @@ export async function rotateKey(
     else if (order.preparation === 'running') saveCurrent().catch(() => undefined);
     throw error;
   });
-  if (firstSave === undefined) return result;
+  const { file } = context.keyManager;
+  const isSaved = file && new Promise<void>((resolve) => file.afterWrites(resolve));
+  if (firstSave === undefined) return isSaved?.then(() => result) ?? result;
   // A partition may have begun meanwhile, and the larger side then still needs the old key.
   const mayEnd = rotation.isRevoking || (await confirmSaving().catch(() => false));
   if (mayEnd !== false) await saveLast();
+  await isSaved;
   return result;
 }
 

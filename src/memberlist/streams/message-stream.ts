@@ -43,6 +43,7 @@ export class MessageStream {
   readonly #reading: Task;
   #writing: Task | null = null;
   #sentBytes = 0;
+  #allowedMs = 0;
   /** The size of a user message that is being sent, or the authenticated part of one that is being received. */
   #userBytes = 0;
   /** The type of the message that is being received, once its first frame has been read. */
@@ -121,6 +122,11 @@ export class MessageStream {
     const chunks = sealInSteps(wire.encodeStreamMessage(message), sealer);
     this.#writing = new Task(ports.clock, this.#write(connection, chunks), done);
     if (!this.#isStopped) this.#writing.resume();
+  }
+
+  /** Moves the deadline. */
+  allow(extraMs: number): void {
+    this.#allowedMs += extraMs;
   }
 
   writeHandshake(connection: StreamConnection, bytes: Uint8Array): void {
@@ -202,7 +208,7 @@ export class MessageStream {
     const extraMs = (): number =>
       (this.receivedBytes + this.#sentBytes) * MS_PER_BYTE +
       Math.min((this.#userBytes + firstBytes()) * MS_PER_USER_BYTE, MAX_USER_MS);
-    const leftMs = (): number => baseAt + extraMs() - clock.now();
+    const leftMs = (): number => baseAt + this.#allowedMs + extraMs() - clock.now();
     return clock.schedule(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#deadline = this.#armDeadline(baseAt, onTimeout);
       else this.#deadline = clock.afterPendingInput(onTimeout);

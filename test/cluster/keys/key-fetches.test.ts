@@ -44,7 +44,7 @@ test('a member fetches at most 64 messages at once, and goes on when those have 
   cluster.network.dropDial = () => true;
   for (let token = 0; token < 70; token += 1)
     send(sender, node, withKeyIds(bodyOf('tell', token, [R1])));
-  cluster.runFor(5100);
+  cluster.runFor(10_100);
   assert.equal(streamsOf(node), 64);
   send(sender, node, withKeyIds(bodyOf('tell', 0, [R1])));
   cluster.runFor(10);
@@ -122,5 +122,29 @@ test('a process fetches a rotated key over a path on which that takes longer tha
   const { member } = await cluster.spawn(keyed);
   await cluster.settle(member.join([seed.host]));
   assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
+  await cluster.close();
+});
+
+test('a member that has no TCP to the coordinator gets the new key from a third', async () => {
+  const cluster = new MemberCluster();
+  const [caller, , apart] = (await cluster.spawnJoined(3, keyed)) as [
+    MemberNode,
+    MemberNode,
+    MemberNode,
+  ];
+  cluster.network.cut(caller.host, apart.host, 'both', 'streams');
+  const { fingerprint } = await cluster.settle(
+    caller.member.rotateKey({ revoke: true, key: NEW.bytes, timeoutMs: 5000 }),
+  );
+  assert.equal(apart.member.keyring.list()[0]?.fingerprint, fingerprint);
+  await cluster.close();
+});
+
+test('a rotation passes a path with a round trip of over two seconds', async () => {
+  const cluster = new MemberCluster({ latencyMs: 1100 });
+  const options = { ...keyed, probe: { intervalMs: false } } as const;
+  const [seed, { member }] = [await cluster.spawn(options), await cluster.spawn(options)];
+  await cluster.settle(member.join([seed.host]));
+  assert.deepEqual((await cluster.settle(member.rotateKey({ revoke: false }))).missing, []);
   await cluster.close();
 });

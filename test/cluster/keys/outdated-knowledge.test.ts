@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { keyFingerprint } from '../../../src/codec/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
-import { simulate } from '../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
 
 /* Changes of key by and beside processes that have missed something: a rotation, a freeze, a partition or a leave. */
@@ -156,3 +156,17 @@ slow(
     });
   },
 );
+
+test('a revocation resolves only when every member has saved it', async () => {
+  await simulate({}, async (world) => {
+    const disks = [1, 2, 3].map(() => new MemoryFiles());
+    for (const files of disks) {
+      const encryption = { keys: [A], keyFile: '/keys' };
+      const { runtime } = await world.spawn({ files, config: { encryption } });
+      const write = runtime.files.write.bind(runtime.files);
+      runtime.files.write = (...args) => void runtime.clock.schedule(200, () => write(...args));
+    }
+    await world.node('n1').db.rotateKey({ revoke: true, key: B });
+    for (const files of disks) assert.doesNotMatch(files.get('/keys') ?? A, /a1a1a1a1/);
+  });
+});

@@ -226,7 +226,7 @@ slow('an aborted or timed-out rotation leaves the old key in use everywhere', as
   await assert.rejects(cluster.settle(first.member.rotateKey({ timeoutMs: 500, revoke: false })), {
     code: 'ERR_TIMEOUT',
     message:
-      'the key was not rotated within 500 ms: n4 did not confirm the new key; the old key stays in use, unless a member misses that news and finishes the rotation, so check with networkdb keys',
+      'the key was not rotated within 500 ms: n4 did not confirm the new key, which needs TCP; the old key stays in use, unless a member misses that news and finishes the rotation, so check with networkdb keys',
   });
   const stop = new AbortController();
   const aborted = first.member.rotateKey({ signal: stop.signal, revoke: false });

@@ -233,7 +233,8 @@ slow(
     const call = a.member.rotateKey({ revoke: true, key: KEYS.NEW.bytes, timeoutMs: 1500 });
     await assert.rejects(cluster.settle(call), {
       code: 'ERR_TIMEOUT',
-      message: /n3 did not confirm the new key; it is in use, but the old key is revoked only once/,
+      message:
+        /n3 did not confirm the new key, which needs TCP; it is in use, but the old key is revoked only once/,
     });
     await cluster.close();
   },
