@@ -18,6 +18,8 @@ export class MemoryFiles {
   readonly #texts = new Map<string, string>();
   /** What the disk has of each file whose latest write is not synced. */
   readonly #synced = new Map<string, string>();
+  /** The files whose latest write has replaced them. */
+  readonly #replaced = new Set<string>();
   /** The holder of each locked path. A process is known by its clock. */
   readonly #locks = new Map<
     string,
@@ -47,8 +49,12 @@ export class MemoryFiles {
    * start may remain, also with zeros in it. Crash the processes of this disk first.
    */
   cutPower(): void {
-    for (const [path, synced] of [...this.#synced])
-      this.set(path, afterPowerCut(synced, this.get(path) ?? ''));
+    for (const [path, synced] of [...this.#synced]) {
+      const isReplaced = this.#replaced.has(path);
+      const text = afterPowerCut(synced, this.get(path) ?? '', isReplaced);
+      this.set(path, text);
+      if (isReplaced && text === '') this.#texts.delete(path);
+    }
   }
 
   /** Returns a file store that schedules its callbacks on the given clock. */
@@ -56,9 +62,11 @@ export class MemoryFiles {
     const change = (
       path: string,
       text: string,
-      syncMs: number,
+      isReplaced: boolean,
       done: (error: null) => void,
     ): void => {
+      const syncMs = this.#syncMs;
+      this.#replaced[isReplaced ? 'add' : 'delete'](path);
       const synced = this.#synced.get(path) ?? this.get(path) ?? '';
       this.set(path, text);
       if (syncMs === 0) return done(null);
@@ -74,11 +82,11 @@ export class MemoryFiles {
         clock.schedule(0, () => done(null, this.get(path)));
       },
       append: (path, text, done) => {
-        clock.schedule(0, () => change(path, `${this.get(path) ?? ''}${text}`, this.#syncMs, done));
+        clock.schedule(0, () => change(path, `${this.get(path) ?? ''}${text}`, false, done));
       },
       // The first sync is that of the new file, and the second that of its name.
       write: (path, text, done) => {
-        clock.schedule(this.#syncMs, () => change(path, text, this.#syncMs, done));
+        clock.schedule(this.#syncMs, () => change(path, text, true, done));
       },
       lock: (path, name) => this.#lock(path, clock, name),
     };
@@ -110,10 +118,11 @@ export class MemoryFiles {
 }
 
 /** The lengths are the seed, so that a run can be repeated. */
-function afterPowerCut(synced: string, written: string): string {
+function afterPowerCut(synced: string, written: string, isReplaced: boolean): string {
   const random = new SeededRandom(31 * synced.length + written.length);
   if (randomBelow(random, 3) === 0) return synced;
-  if (!written.startsWith(synced)) return randomBelow(random, 2) === 0 ? synced : written;
+  if (isReplaced || !written.startsWith(synced))
+    return randomBelow(random, 2) === 0 ? synced : written;
   const between = (from: number, to: number): number => from + randomBelow(random, to - from + 1);
   const end =
     randomBelow(random, 2) === 0 ? written.length : between(synced.length, written.length);

@@ -170,3 +170,26 @@ test('a revocation resolves only when every member has saved it', async () => {
     for (const files of disks) assert.doesNotMatch(files.get('/keys') ?? A, /a1a1a1a1/);
   });
 });
+
+slow('all members start after a power cut at any moment of a revocation', async () => {
+  for (const afterMs of [30, 70, 110, 150, 250, null]) {
+    await simulate({}, async (world) => {
+      const disks = [1, 2, 3].map(() => new MemoryFiles({ syncMs: 60 }));
+      const options = { config: { encryption: { keyFile: '/keys' } } };
+      for (const files of disks) {
+        files.set('/keys', A);
+        await world.spawn({ ...options, files });
+      }
+      const revoked = world.node('n1').db.rotateKey({ revoke: true, key: B });
+      revoked.catch(() => undefined);
+      await (afterMs === null ? revoked : world.sleep(afterMs));
+      for (const node of [...world.nodes]) node.crash();
+      for (const files of disks) {
+        files.cutPower();
+        const node = await world.spawn({ ...options, files, join: false });
+        if (afterMs === null) assert.equal(primaryOf(node), keyFingerprint(B));
+      }
+      assert.equal(world.nodes.length, 3);
+    });
+  }
+});
