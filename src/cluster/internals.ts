@@ -57,6 +57,7 @@ export class MemberInternals {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
       isDelisted: ({ host }) => isDelisted(parts, host),
       outnumbering: () => parts.absent.outnumbering(),
+      wasRejected: () => parts.seeds.wasRejected,
       seedHosts: () => new Set(parts.seeds.hosts().map(({ host }) => host)),
       checkPort: (member, timeoutMs, done) =>
         void parts.pinger.streamPing(member, timeoutMs, (outcome, error) =>

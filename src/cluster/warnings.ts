@@ -62,6 +62,15 @@ export class ClusterWarnings extends Warnings {
     this.#lastPartial = text;
   }
 
+  /** It is only a note, because that happens after any reload. */
+  seedFollowed(seed: Address, otherPort: number): void {
+    if (!this.throttle.isDue('WARN_SEEDS', 'followed')) return;
+    const text =
+      `nothing listens at the seed ${formatAddress(seed)}, so this member joins the one on port ${otherPort} of that host, which has its key and that port in its range: ` +
+      'if that is your cluster, leave the port out of the seed; if not, give the two clusters different keys';
+    this.raise('WARN_SEEDS', text, { ...seed, otherPort }, { isNote: true });
+  }
+
   seedMoved(seed: Address, otherPort: number): void {
     const text =
       `nothing listens at the seed ${formatAddress(seed)}, and the process on port ${otherPort} of that host is ignored, because it has not shown that it has this member's key and ${seed.port} among its ports: ` +

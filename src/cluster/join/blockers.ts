@@ -124,11 +124,17 @@ export function besideClosedPort(
   const who = `nothing listens at the seed ${formatAddress(seed)}, and the process on port ${port} of that host, which may be its member,`;
   if (finding === 'silent')
     return { ...closedPorts(seed.host), text: `${who} has not answered`, cure: LET_IT_RUN };
-  const [what, cure] =
-    finding === 'rejects'
-      ? ['refuses this member', `if it is, give both ${SAME_KEY}`]
-      : ['runs networkdb 2.0', `if it is, ${WITHOUT_PORT}`];
-  return { kind: 'ignoredNeighbour', text: `${who} ${what} (${cure})`, cure };
+  if (finding === 'noRange') {
+    const text = `${who} has the same key, but runs networkdb 2.0, which does not tell its range of ports`;
+    return {
+      kind: 'outOfReach',
+      host: seed.host,
+      text,
+      cure: `if it is that member, ${WITHOUT_PORT}`,
+    };
+  }
+  const cure = `if it is, give both ${SAME_KEY}`;
+  return { kind: 'ignoredNeighbour', text: `${who} refuses this member (${cure})`, cure };
 }
 
 /** Adds the advice for a seed that names a port, which another program may have taken. */

@@ -69,13 +69,15 @@ function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[]
   // replica's own answer.
   const awaited = isOwnService ? localProcesses.awaited : [];
   const workers = [...emptyLocalPorts(context), ...awaited].filter((it) => !isStranger(it));
-  const closed = joining?.hasOldCopy === true ? context.seeds.closedSeeds() : [];
+  const hasOldCopy = joining?.hasOldCopy === true;
+  const closed = hasOldCopy ? context.seeds.closedSeeds() : [];
   const blockers = [
     ...closed.map(({ host }) => closedBesideOldCopy(host)),
     ...blockersAt([...workers, ...strangers]),
     ...seedBlockers(
       context,
       rejoin.savedPeers().filter((it) => !isStranger(it)),
+      hasOldCopy,
     ),
   ];
   if (cluster === undefined || localProcesses.skipsStrangers) return blockers;

@@ -1,8 +1,9 @@
 import type { AckMessage } from '../../codec/index.ts';
 import type { PingContext, PushPullCallback, Uses } from '../../memberlist/index.ts';
-import { isClosedPort, isRejection, portsOf } from '../../memberlist/index.ts';
+import { isClosedPort, isRejection, portsOf, tellsPortRange } from '../../memberlist/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
+import type { WarnContext } from '../warnings.ts';
 import { isOwnHost } from './own-host.ts';
 import type { SeedSurvey } from './seed-survey.ts';
 import { setBounded } from './seed-survey.ts';
@@ -19,7 +20,8 @@ import { setBounded } from './seed-survey.ts';
 type Context = Uses<
   'config' | 'delegates' | 'endpoints' | 'listening' | 'local' | 'ports' | 'table'
 > &
-  Pick<PingContext, 'pinger'> & {
+  Pick<PingContext, 'pinger'> &
+  WarnContext & {
     readonly seeds: SeedSurvey;
     readonly seedChecks: { ignoredListener(seed: Address, port: number): void };
   };
@@ -114,6 +116,7 @@ export class MovedSeeds {
 
   #join(seed: Address, port: number, exchange: Exchange, done: PushPullCallback): () => void {
     const moved = { host: seed.host, port };
+    this.#context.warn.seedFollowed(seed, port);
     const end = this.#context.seeds.standsIn(moved, seed);
     const cancel = exchange(moved, (error) => {
       end();
@@ -167,7 +170,7 @@ export class MovedSeeds {
       ANSWER_MS,
       (_, error, ack) => {
         const finding =
-          error === null ? findingOfAck(seed, ack) : findingOfError(error, isConnected);
+          error === null ? this.#findingOfAck(seed, ack) : findingOfError(error, isConnected);
         if (finding === 'rejects')
           setBounded(this.#rejectedAt, formatAddress(address), ports.clock.now());
         end(finding);
@@ -180,13 +183,13 @@ export class MovedSeeds {
     };
     return cancel;
   }
-}
 
-function findingOfAck(seed: Address, ack: AckMessage | undefined): Finding {
-  if (ack === undefined) return 'stranger';
-  const { firstPort = 0, lastPort } = ack;
-  if (lastPort === undefined) return 'noRange';
-  return firstPort <= seed.port && seed.port <= lastPort ? 'member' : 'stranger';
+  #findingOfAck(seed: Address, ack: AckMessage | undefined): Finding {
+    if (ack === undefined || !tellsPortRange(this.#context.config)) return 'stranger';
+    const { firstPort = 0, lastPort } = ack;
+    if (lastPort === undefined) return 'noRange';
+    return firstPort <= seed.port && seed.port <= lastPort ? 'member' : 'stranger';
+  }
 }
 
 function findingOfError(error: GossipError, isConnected: boolean): Finding {

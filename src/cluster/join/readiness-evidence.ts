@@ -34,6 +34,8 @@ export interface ReadinessEvidence {
   bootstrapBlockers(joining?: Joining): readonly BootstrapBlocker[];
   /** Whether the seeds would list a member at this address if it still ran, and do not. */
   isDelisted(address: Pick<Address, 'host'>): boolean;
+  /** Whether any process has ever rejected this node. It is cheap to ask, unlike the blockers. */
+  wasRejected(): boolean;
   /** The hosts that the seeds list now. */
   seedHosts(): ReadonlySet<string>;
   /** The failed and suspected members that leave this side without a majority, each with its number of witnesses. */

@@ -46,8 +46,18 @@ type Context = Uses<'config' | 'local' | 'ports' | 'table'> & {
 /** How long a stranger's probe counts. Members call a failed one every few seconds. */
 const CALLER_MS = 20_000;
 
-/** The answers that the seeds still owe. @param savedPeers - a rejection there counts like one from a seed */
-export function seedBlockers(context: Context, savedPeers: readonly Address[]): BootstrapBlocker[] {
+/**
+ * The answers that the seeds still owe.
+ *
+ * @param savedPeers - a rejection there counts like one from a seed
+ * @param hasOldCopy - whether this side has only files of members that stopped before others. It then outvotes nobody,
+ * because a deploy with a wrong key looks just like that
+ */
+export function seedBlockers(
+  context: Context,
+  savedPeers: readonly Address[],
+  hasOldCopy: boolean,
+): BootstrapBlocker[] {
   const { seeds } = context;
   const ofSavedPeers = savedPeers.flatMap((address) => {
     const rejection = seeds.rejectionAt(address);
@@ -58,7 +68,7 @@ export function seedBlockers(context: Context, savedPeers: readonly Address[]): 
   const isMinority = isMinorityMissing(context, ofHosts);
   const weighed = (blocker: BootstrapBlocker): BootstrapBlocker => {
     if (blocker.kind === 'silentHost') return { ...blocker, isMinority };
-    if (blocker.kind !== 'rejected' || !doMostAccept(context)) return blocker;
+    if (blocker.kind !== 'rejected' || hasOldCopy || !doMostAccept(context)) return blocker;
     return outvoted(blocker, isFixedList(context) ? 'fixedList' : 'lookup');
   };
   return [
@@ -214,7 +224,7 @@ function closedBlocker(
   if (isUnheard && hasOnlyIpv6(listingOf(context, target))) return outOfReach(host, 'onlyIpv6');
   const doubt = movedSeeds.doubtAt(seed);
   const isDiscovered = seeds.isDiscovered(seed);
-  if (doubt !== undefined && (doubt.finding === 'silent' || !isDiscovered))
+  if (doubt !== undefined && (doubt.finding !== 'rejects' || !isDiscovered))
     return besideClosedPort(seed, doubt);
   if (!isDiscovered) return null;
   return seeds.closedPorts.answersPings(host) ? outOfReach(host, 'onlyUdp') : closedPorts(host);

@@ -106,6 +106,7 @@ export class SeedSurvey {
   readonly #reachedAt = new Map<string, number>();
   /** The contacts that are under way, each with the outcome that the content of its answer gives it. */
   readonly #contacting = new Map<string, { readonly askedAt: number; answer?: Outcome }>();
+  #wasRejected = false;
   #caller: Caller | null = null;
   #listed = new Map<string, SeedHost>();
   readonly #dropped = new Map<string, Drop>();
@@ -117,6 +118,11 @@ export class SeedSurvey {
 
   get targets(): readonly JoinTarget[] {
     return this.#targets;
+  }
+
+  /** See `ReadinessEvidence.wasRejected`. */
+  get wasRejected(): boolean {
+    return this.#wasRejected;
   }
 
   get origin(): ListOrigin {
@@ -452,6 +458,7 @@ export class SeedSurvey {
     const askedAt = beganAt ?? latestAt;
     const isEarly = error === null && this.#isFailedWorker(address);
     const outcome = isEarly ? 'outdated' : (answer ?? outcomeOf(error));
+    this.#wasRejected ||= typeof outcome === 'object';
     const before = this.#contacts.get(key);
     const since = before?.outcome === outcome ? before.since : askedAt;
     const ports = outcome === 'closedPort' && bindPorts !== null ? portsOf(bindPorts) : null;

@@ -63,6 +63,11 @@ export function sharesTime(config: Config): boolean {
   return !isGoWire(config);
 }
 
+/** Whether an ack can carry its sender's range of ports. */
+export function tellsPortRange(config: Config): boolean {
+  return !isGoWire(config);
+}
+
 /** Whether streams begin with a Noise handshake. Those that carry keys do on both wires. */
 export function speaksNoise(config: Config): boolean {
   return !isGoWire(config);

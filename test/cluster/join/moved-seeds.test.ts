@@ -3,13 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { JoinClusterOptions } from '../../../src/index.ts';
+import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
+import { needs } from '../../support/releases.ts';
+import { slow } from '../../support/slow.ts';
 import type { Replica } from '../../networkdb/node/readiness/replicas.ts';
 import {
   cutOff,
   hostOf,
+  KEY,
   OTHER_KEY,
+  reasonOf,
   startHolders,
   startService,
 } from '../../networkdb/node/readiness/replicas.ts';
@@ -40,7 +46,8 @@ for (const seed of [SEED, 'members:7946']) {
       await added.network.ready({ timeoutMs: 1_000 });
       assert.equal(added.settings.get('vat'), '19');
       await world.sleep(70_000);
-      assert.deepEqual(added.warnings, []);
+      assert.equal(added.warnings.length, 1);
+      assert.match(added.warnings.join(), /^WARN_SEEDS .* joins the one on port 7951/);
     });
   });
 }
@@ -107,3 +114,25 @@ for (const [pauseMs, hasCopy] of [
     });
   });
 }
+
+slow(
+  'a start waits for a moved member of 2.0, until the port is left out',
+  needs(LAST_RELEASE),
+  async () => {
+    const { joinCluster } = await loadRelease(LAST_RELEASE);
+    await simulate({}, async (world) => {
+      const [old] = await startHolders(world, [1]);
+      const { runtime } = world.start('moved', () => undefined, { host: hostOf(1) });
+      const { network } = await joinCluster('prod', { ...KEY, bindAddress: hostOf(1), runtime });
+      assert.ok(network.table('settings', utf8(), { lifetime: 'network' }).has('vat'));
+      await old.db.stop();
+      const added = await startService(world, 2, { seeds: [SEED] });
+      await world.sleep(150_000);
+      assert.match(reasonOf(added), /runs networkdb 2.0.*without a limit.*leave the port out/);
+      added.process.crash();
+      const again = await startService(world, 2, { seeds: [hostOf(1)] });
+      await again.network.ready({ timeoutMs: 5_000 });
+      assert.ok(again.settings.has('vat'));
+    });
+  },
+);

@@ -205,8 +205,15 @@ export class JoinAttempt {
       return this.#own.hasCopy === true
         ? doubtOfKeepers(state, this.#own)
         : silentHolders.besideFile(this.#own.network).doubt;
-    const blockers = givenUp.size === 0 ? [] : this.#blockers(false, true);
-    const ofSeeds = blockers.find((it) => isUnlimited(it) && givenUp.has(it.text));
+    // A seed that rejects this node runs members whose networks it cannot see.
+    const countsRejections =
+      state.membership.readiness.wasRejected() && !this.#own.network.startsWith(LIBRARY_PREFIX);
+    const blockers = givenUp.size > 0 || countsRejections ? this.#blockers(false, true) : [];
+    const ofSeeds = blockers.find(
+      (it) =>
+        (countsRejections && it.kind === 'rejected' && it.by === 'seed' && !it.isDisputed) ||
+        (isUnlimited(it) && givenUp.has(it.text)),
+    );
     return silentHolders.doubtOf(this.#own.network) ?? ofSeeds?.text ?? this.#loss();
   }
 

@@ -55,6 +55,13 @@ for (const [what, seeds, limitMs, declare] of [
         });
         for (const { settings } of others) assert.equal(settings.get('vat'), '19');
         assert.match(others.flatMap(readyAlone).join(), /10.1.0.1 refuses this member/);
+        for (const [at, replica] of others.entries()) {
+          await replica.db.joinNetwork(`tenant-${at}`);
+          assert.match(
+            readyAlone(replica).join(),
+            /ready on tenant-.*10.1.0.1 refuses this member/,
+          );
+        }
         await world.sleep(150_000);
         assert.equal(odd.network.standing, 'joining');
       });
@@ -74,6 +81,21 @@ for (const [what, options, keepsFiles] of [
     });
   });
 }
+
+test('a deploy with a wrong key that has reached most machines still waits for the one that runs', async () => {
+  await simulate({}, async (world) => {
+    const options = { seeds: LIST, tables: { file: 'tables' } };
+    const [, ...replaced] = await startHolders(world, [1, 2, 3], options);
+    for (const { db } of replaced) await db.stop();
+    const wrong = await Promise.all(
+      replaced.map(({ process: { files } }, at) =>
+        startService(world, at + 2, { ...options, ...OTHER_KEY }, { files }),
+      ),
+    );
+    await world.sleep(130_000);
+    for (const it of wrong) assert.match(reasonOf(it), /^the seed 10.1.0.1 refuses this member/);
+  });
+});
 
 for (const [failing, standing] of [
   [['host-3'], 'ready'],
