@@ -159,7 +159,7 @@ export class MemberInternals {
     this.#parts.seedLoop.settleJoin();
   }
 
-  /** Says whether the seeds come from a source. While the node then knows no other member, it keeps asking them. */
+  /** Says whether the seeds come from a source. While the node then has no other member, it keeps asking them. */
   followSeedSource(isFollowed: boolean): void {
     this.#parts.seedLoop.followSource(isFollowed);
   }

@@ -124,8 +124,8 @@ export class SeedFollower {
         this.#latest = usable.slice(0, MAX_SEEDS);
         const spare = usable.slice(MAX_SEEDS);
         this.#memberlist.internals.setSeedOrigin({ ...originOf(list), spare });
-        // The loop of a node that knows nobody is asking these very seeds.
-        if (this.#knowsNobody && isSameList(former, this.#latest)) continue;
+        // The loop of a lone node is asking these very seeds.
+        if (this.#isAlone && isSameList(former, this.#latest)) continue;
         if (first.isOpen || this.#isAlone) first.resolve(await this.#contact(this.#latest));
         else this.#memberlist.setBootstrap(this.#latest);
       }

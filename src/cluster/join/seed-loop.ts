@@ -26,7 +26,7 @@ import { UnlistedSeeds } from './unlisted-seeds.ts';
  * switch another's retries off. A `join` counts as a retry, so a program's own loop of joins does not multiply them.
  */
 
-type Context = Uses<'delegates'> &
+type Context = Uses<'delegates' | 'events'> &
   JoinContext &
   PingContext & {
     readonly absent: AbsentMembers;
@@ -68,8 +68,12 @@ export class SeedLoop {
   }
 
   start(): void {
-    const { config, ports } = this.#context;
+    const { config, events, ports, table } = this.#context;
     const { bootstrapIntervalMs } = config.rejoin;
+    for (const event of ['leave', 'fail'] as const)
+      events.listeners.on(event, () => {
+        if (this.#followsSource && table.memberCount() <= 1) this.#restartBackoff(this.#join);
+      });
     this.#isRunning = true;
     if (bootstrapIntervalMs !== false)
       this.#searchAt = ports.clock.now() + randomFraction(ports.random) * bootstrapIntervalMs;
@@ -129,11 +133,8 @@ export class SeedLoop {
 
   /** Starts the retries anew if a seed without a member has closed ports. They may hide members that a rollout will stop. */
   doubtClosedPorts(): void {
-    const { ports, seeds, table } = this.#context;
-    if (withoutMembers(table, seeds.closedSeeds()).length === 0) return;
-    this.#tries = 0;
-    this.#latest = { at: ports.clock.now() };
-    this.#enter({ name: 'unanswered' });
+    const { seeds, table } = this.#context;
+    if (withoutMembers(table, seeds.closedSeeds()).length > 0) this.#restartBackoff({ name: 'unanswered' });
   }
 
   /** Sets the timer for the next round. Call it when a wait for the seeds has begun, or its end has come closer. */
@@ -144,6 +145,12 @@ export class SeedLoop {
     const at = Math.min(this.#searchAt, this.#extraSearchAt, this.#retryAt(this.#urgency()));
     if (at < Infinity)
       this.#timer = clock.schedule(Math.max(0, at - clock.now()), () => this.#wake(at));
+  }
+
+  #restartBackoff(join: JoinState): void {
+    this.#tries = 0;
+    this.#latest = { at: this.#context.ports.clock.now() };
+    this.#enter(join);
   }
 
   #enter(join: JoinState): void {
@@ -158,7 +165,7 @@ export class SeedLoop {
     const wait = delegates.readiness?.seedWait() ?? null;
     if (wait !== null) return { reason: 'waiting', ...wait };
     if (this.#join.name === 'running' || seeds.targets.length === 0) return null;
-    if (this.#followsSource && table.size <= 1) return { reason: 'alone', tries: this.#tries };
+    if (this.#followsSource && table.memberCount() <= 1) return { reason: 'alone', tries: this.#tries };
     if (this.#join.name === 'settled') return null;
     const urgency = { reason: 'unanswered', tries: this.#tries } as const;
     return seedPauseMs(urgency, 0) < (config.rejoin.bootstrapIntervalMs || 0) ? urgency : null;

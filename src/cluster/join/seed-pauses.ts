@@ -8,7 +8,7 @@ export interface SeedWait {
 /** Why a seed is asked again before the periodic search. `tries` counts the earlier retries. */
 export type Urgency =
   | ({ readonly reason: 'waiting' } & SeedWait)
-  /** The node follows a seed source, and knows no other member. */
+  /** The node follows a seed source, and has no other member. */
   | { readonly reason: 'alone'; readonly tries: number }
   /** A join has failed, or the node has believed closed ports. Such seeds are often just starting. */
   | { readonly reason: 'unanswered'; readonly tries: number }
