@@ -134,7 +134,8 @@ export class SeedLoop {
   /** Starts the retries anew if a seed without a member has closed ports. They may hide members that a rollout will stop. */
   doubtClosedPorts(): void {
     const { seeds, table } = this.#context;
-    if (withoutMembers(table, seeds.closedSeeds()).length > 0) this.#restartBackoff({ name: 'unanswered' });
+    if (withoutMembers(table, seeds.closedSeeds()).length > 0)
+      this.#restartBackoff({ name: 'unanswered' });
   }
 
   /** Sets the timer for the next round. Call it when a wait for the seeds has begun, or its end has come closer. */
@@ -165,7 +166,8 @@ export class SeedLoop {
     const wait = delegates.readiness?.seedWait() ?? null;
     if (wait !== null) return { reason: 'waiting', ...wait };
     if (this.#join.name === 'running' || seeds.targets.length === 0) return null;
-    if (this.#followsSource && table.memberCount() <= 1) return { reason: 'alone', tries: this.#tries };
+    if (this.#followsSource && table.memberCount() <= 1)
+      return { reason: 'alone', tries: this.#tries };
     if (this.#join.name === 'settled') return null;
     const urgency = { reason: 'unanswered', tries: this.#tries } as const;
     return seedPauseMs(urgency, 0) < (config.rejoin.bootstrapIntervalMs || 0) ? urgency : null;

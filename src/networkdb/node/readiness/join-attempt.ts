@@ -5,7 +5,7 @@ import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Obstacle } from './obstacles.ts';
-import { limitMsOf, seedsObstacle, tablesObstacle } from './obstacles.ts';
+import { limitMsOf, refusalObstacle, seedsObstacle, tablesObstacle } from './obstacles.ts';
 import { OLD_FILE, OldFiles } from './old-files.ts';
 import type { Patience } from './seed-wait.ts';
 import { isUnlimited, longestSeedWait, WaitedTime } from './seed-wait.ts';
@@ -152,6 +152,10 @@ export class JoinAttempt {
       const evidence = { blockers: this.blockers, needsCopy, isCalledExisting, silentHolders };
       return seedsObstacle({ ...evidence, ...this.#patience() });
     }
+    // Only a ready member's tables lift a refusal. Another copy may come from the file of a member with the same wrong key.
+    const mayBeRefused = !this.tables.hasReadyTables && this.#own.hasBeenReady !== true;
+    const refusal = mayBeRefused ? refusalObstacle(this.blockers, this.#patience()) : null;
+    if (refusal !== null) return refusal;
     if (silentHolders.length > 0) return { cause: 'seeds', ...silentHolderWait(silentHolders) };
     if (!this.#mayHaveOldCopy) return null;
     if (this.#hasOnlyOldFiles)

@@ -216,3 +216,14 @@ test('ready() of a closed node rejects at once', async () => {
     await assert.rejects(network.ready({ timeoutMs: 1_000 }), { code: 'ERR_CLOSED' });
   });
 });
+
+test("a ready member's tables lift a refusal, but a copy from one that is not ready does not", () => {
+  const { cluster, standing, sync } = scene();
+  cluster.blockers = [rejectingSeed('x', 'another key', false)];
+  standing.gotCopy();
+  sync();
+  assert.equal(standing.cause, 'refused');
+  cluster.members.set('a', 'ready');
+  sync({ readySources: ['a'] });
+  assert.equal(standing.value, 'ready');
+});
