@@ -154,7 +154,7 @@ slow('cron lists the tasks of over a thousand networks', async () => {
 });
 
 slow('status stays OK beside kept entries, and names their keeper and networks', async () => {
-  const shop = await Shop.of(2);
+  const shop = await Shop.of(2, { tables: { copies: 1 } });
   for (const count of [1, 2]) {
     const network = await shop.settle(shop.node(2).db.joinNetwork(`tenant-${count}`));
     for (let at = 0; at < count; at += 1)
@@ -195,7 +195,7 @@ slow(
   },
 );
 
-slow('import restores the networks that have members, and names the others', async () => {
+slow('import restores the networks with and without members', async () => {
   const shop = await Shop.of(2);
   const idle = await shop.settle(shop.node(1).db.joinNetwork('idle'));
   idle.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
@@ -205,13 +205,13 @@ slow('import restores the networks that have members, and names the others', asy
   const { output: input } = await shop.run(['export']);
   shop.flags(1).delete('checkout');
   const { exitCode, told } = await shop.run(['import', 'backup'], { input });
-  assert.deepEqual([exitCode, shop.flags(2).get('checkout')], [1, true]);
-  assert.match(told.join(), /left out the networks that no member is on \(idle\)/);
+  assert.deepEqual([exitCode, shop.flags(2).get('checkout')], [0, true]);
+  assert.doesNotMatch(told.join(), /left out/);
   await shop.close();
 });
 
 slow('export fails while only a failed member has a network, until that is forgotten', async () => {
-  const shop = await Shop.of(2);
+  const shop = await Shop.of(2, { tables: { copies: 1 } });
   for (const at of [1, 2]) {
     const held = await shop.settle(shop.node(at).db.joinNetwork(`tenant-${at}`));
     held.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
@@ -231,7 +231,7 @@ slow('export fails while only a failed member has a network, until that is forgo
 slow(
   'doctor names a silent holder, and forget ends the wait of members that know it only by report',
   async () => {
-    const shop = await Shop.of(2);
+    const shop = await Shop.of(2, { tables: { copies: 1 } });
     const held = await shop.settle(shop.node(2).db.joinNetwork('tenant'));
     held.table('t', utf8(), { lifetime: 'network' }).set('k', 'v');
     await shop.sleep(1_000);

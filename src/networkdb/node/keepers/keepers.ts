@@ -36,7 +36,7 @@ import { OtherCopies } from './other-copies.ts';
  */
 
 type Parts = RoleParts &
-  Pick<Replication, 'bulkSync' | 'links' | 'router' | 'unknown'> & {
+  Pick<Replication, 'bulkSync' | 'keeperWaits' | 'links' | 'router' | 'unknown'> & {
     readonly standings: Standings;
   };
 
@@ -55,6 +55,16 @@ const RECHECK_MS = 60_000;
 /** Members that forget a network within this time have wiped it together. */
 const TOGETHER_MS = 5_000;
 
+/** A failed holder that has returned has fetched the deletes within this time. */
+const RETURN_MS = 300_000;
+
+interface Emptied {
+  /** Since when a keeper has had no live entry. */
+  since: number | null;
+  /** When it last kept deletes for a failed holder. */
+  awaitedAt: number;
+}
+
 /** This node's part in keeping two copies of each network. */
 export class Keepers implements KeeperHooks {
   readonly recruiter: Recruiter;
@@ -65,8 +75,7 @@ export class Keepers implements KeeperHooks {
   readonly #surplus: Surplus;
   readonly #room: Room;
   readonly #changedKeyspaces: () => readonly Keyspace[];
-  /** Since when a keeper has had no live entry. */
-  readonly #emptied: PerNetwork<{ since: number | null }>;
+  readonly #emptied: PerNetwork<Emptied>;
   /** The dormant networks whose entries this node has handed on or forgotten, so that others have newer ones. */
   readonly #spare = new Set<string>();
   /** By network: the members that were still there when this node forgot it. */
@@ -88,7 +97,10 @@ export class Keepers implements KeeperHooks {
     this.#surplus = new Surplus(parts, this.#agenda, (own) => this.#drop(own));
     this.#room = new Room(state);
     this.#changedKeyspaces = state.store.changes.reader();
-    this.#emptied = state.networks.untilLeave<{ since: number | null }>(() => ({ since: null }));
+    this.#emptied = state.networks.untilLeave<Emptied>(() => ({
+      since: null,
+      awaitedAt: -Infinity,
+    }));
     parts.frozen.onHandedOn = (network) => this.#keepSpare(network);
     // A file's version vectors outlast the leave, because a replica that stops with this one may have an older file.
     state.networks.onReaped.add((network) => {
@@ -226,6 +238,11 @@ export class Keepers implements KeeperHooks {
     const own = state.attachments.held(network);
     if (state.attachments.joined(network) !== undefined || !isWipedBy(state, network, node, upTo))
       return;
+    // The deletes outlast the news of the wipe, for a failed holder that may return later.
+    const { failureReports } = state.replica;
+    const hasOnlyDeletes =
+      state.replica.liveLasting(network) === 0 && sizeOf(state, network).entries > 0;
+    if (hasOnlyDeletes && failureReports.hasEverHeld(network)) return;
     if (own === undefined) {
       frozen.keeping(network)?.end();
       return state.replica.forgetLasting(network);
@@ -484,7 +501,8 @@ export class Keepers implements KeeperHooks {
       (emptied.since ??= clock.now()) +
       (hasDeletes || origin?.kind === 'restore' ? attachmentRetentionMs(options) : EMPTY_MS) -
       clock.now();
-    if (leftMs <= 0 && !isAwaited) return true;
+    if (isAwaited && hasDeletes) emptied.awaitedAt = clock.now();
+    if (leftMs <= 0 && !isAwaited && clock.now() - emptied.awaitedAt >= RETURN_MS) return true;
     this.#agenda.after(network, leftMs > 0 ? leftMs : RECHECK_MS);
     return false;
   }

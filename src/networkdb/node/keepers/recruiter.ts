@@ -30,7 +30,7 @@ type Context = Uses<
   | 'store'
 >;
 
-type Parts = Pick<Replication, 'confirmations' | 'frozen' | 'links' | 'router'> & {
+type Parts = Pick<Replication, 'confirmations' | 'frozen' | 'keeperWaits' | 'links' | 'router'> & {
   readonly state: Context;
 };
 
@@ -45,8 +45,8 @@ const ROUND_MS = 60_000;
 /** The pause after a keeper that has gone within `ROUND_MS` doubles between these, because the copy may be what kills it. */
 const MIN_PAUSE_MS = 1_000;
 const MAX_PAUSE_MS = 600_000;
-/** The process that saves a shared file is asked this often. */
-const LOCK_HOLDER_MS = 5_000;
+/** The process that saves a shared file is asked this often, and so is a stand-in. */
+const REMINDER_MS = 5_000;
 /** How long a refusal or a failure makes a member a worse choice for all networks. */
 const DOUBT_MS = 600_000;
 /** A network counts as short of copies once it has been for longer than a deploy explains. */
@@ -140,6 +140,7 @@ export class Recruiter {
       if (!attachments.isHolder(network, known.asking.member)) this.#doubt(known.asking.member);
       known.asking = null;
     }
+    this.#retainStandIns(network);
     const lockHolder = this.#missingLockHolder(network);
     const isWanted = this.#isWorthCopies(own) && !this.#parts.frozen.hasOldHolder(network);
     const isShort = isWanted && this.#parts.state.options.copies > 1 && !this.#hasTwoHosts(network);
@@ -148,10 +149,10 @@ export class Recruiter {
     const search = this.#searches.of(network);
     if (
       lockHolder !== undefined &&
-      now - (search.askedAt.get(lockHolder) ?? -Infinity) >= LOCK_HOLDER_MS
+      now - (search.askedAt.get(lockHolder) ?? -Infinity) >= REMINDER_MS
     )
       return this.#recruit(network, search, lockHolder, true);
-    this.#agenda.after(network, lockHolder === undefined ? ROUND_MS : LOCK_HOLDER_MS);
+    this.#agenda.after(network, lockHolder === undefined ? ROUND_MS : REMINDER_MS);
     if (!isShort) return;
     if (now < search.notBefore) return this.#agenda.after(network, search.notBefore - now);
     const isAlone = this.#holders(network).length === 1;
@@ -199,6 +200,17 @@ export class Recruiter {
         );
       },
     };
+  }
+
+  /** A keeper that stands in for one that is behind would go, because it reaches that one. So it is asked to stay. */
+  #retainStandIns(network: string): void {
+    const { keeperWaits, state } = this.#parts;
+    const behind = keeperWaits.behind(network);
+    if (behind.size === 0) return;
+    this.#agenda.after(network, REMINDER_MS);
+    for (const it of state.attachments.holders(network))
+      if (it !== state.localName && !behind.has(it) && state.attachments.isKeeper(network, it))
+        this.#ask(network, it, false, () => undefined);
   }
 
   /** Tombstones alone matter only while a failed holder may have what they delete. */
@@ -310,9 +322,10 @@ export class Recruiter {
   #hasTwoHosts(network: string): boolean {
     const { state } = this.#parts;
     const host = this.#hostOf(state.localName);
+    const behind = this.#parts.keeperWaits.behind(network);
     return state.attachments
       .holders(network)
-      .some((it) => this.#hostOf(it) !== host && isCurrent(state, it));
+      .some((it) => this.#hostOf(it) !== host && isCurrent(state, it) && !behind.has(it));
   }
 
   #hostOf(member: string): string | undefined {

@@ -25,6 +25,10 @@ export const KEEPER_MS = 500;
 /** A keeper that was late is not awaited for this long. */
 export const PROBATION_MS = 60_000;
 
+/** A keeper that has not caught up after this long is replaced. */
+const BEHIND_MS = 5_000;
+const NOBODY: ReadonlySet<string> = new Set();
+
 /** The part that keepers play in one flush. */
 export interface KeeperWait {
   /** Whether the flush has lasting writes. If not, it neither asks nor counts a keeper. */
@@ -46,17 +50,30 @@ export class KeeperWaits {
   readonly #state: Context;
   readonly #parts: Parts;
   /** `flushedUpTo` is the number of the latest write that a flush of all tables has covered. */
-  readonly #networks: PerNetwork<{ flushedUpTo: number; readonly late: Set<string> }>;
+  readonly #networks: PerNetwork<{
+    flushedUpTo: number;
+    readonly late: Set<string>;
+    readonly behind: Set<string>;
+  }>;
 
   constructor(state: Context, parts: Parts) {
     this.#state = state;
     this.#parts = parts;
-    this.#networks = state.networks.untilLeave(() => ({ flushedUpTo: 0, late: new Set() }));
+    this.#networks = state.networks.untilLeave(() => ({
+      flushedUpTo: 0,
+      late: new Set(),
+      behind: new Set(),
+    }));
   }
 
   /** Whether a keeper has lately held up a flush. */
   isLate(network: string, keeper: string): boolean {
     return this.#networks.get(network)?.late.has(keeper) === true;
+  }
+
+  /** The keepers that have not confirmed a flush for seconds, so that they count as no copy. */
+  behind(network: string): ReadonlySet<string> {
+    return this.#networks.get(network)?.behind ?? NOBODY;
   }
 
   /** Call this when a flush begins. @param tables - undefined for all */
@@ -106,8 +123,13 @@ export class KeeperWaits {
 
   #noteLate(network: string, keeper: string): void {
     const { attachments, life } = this.#state;
-    const { late } = this.#networks.of(network);
+    const { behind, late } = this.#networks.of(network);
     late.add(keeper);
+    // Other members may still reach it, so that it is never declared failed.
+    const limit = life.after(BEHIND_MS, () => {
+      behind.add(keeper);
+      this.#parts.keepers.isRecruiting(network);
+    });
     const catchUp: Confirmation = this.#parts.confirmations.create({
       network,
       scope: {},
@@ -115,9 +137,11 @@ export class KeeperWaits {
       onProgress: () => {
         if (!catchUp.outcomes.has(keeper) && attachments.isKeeper(network, keeper)) return;
         catchUp.stop();
+        limit.cancel();
+        behind.delete(keeper);
         life.after(PROBATION_MS, () => late.delete(keeper));
       },
-      onLeft: () => undefined,
+      onLeft: () => limit.cancel(),
     });
     catchUp.start();
   }

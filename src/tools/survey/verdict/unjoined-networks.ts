@@ -12,7 +12,7 @@ export interface UnjoinedNetwork {
 }
 
 /** Finds the listed networks without a member. They are no fault for certain, because their service may be stopped. */
-export function findUnheldNetworks(survey: Survey): UnjoinedNetwork[] {
+export function findUnjoinedNetworks(survey: Survey): UnjoinedNetwork[] {
   const answered = answeredOf(survey);
   const joined = new Set(answered.flatMap(({ status }) => status.networks.map((on) => on.network)));
   const listings = answered.flatMap(({ name, status }) =>

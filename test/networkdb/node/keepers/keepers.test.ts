@@ -124,6 +124,41 @@ test('a keeper that was frozen does not serve its old copy while the holders of 
   });
 });
 
+test('a keeper that its member cannot reach gets a stand-in, which stays', async () => {
+  await withTenant(async (world, [member, keeper, standIn, joiner], held) => {
+    world.cut(member, keeper);
+    policies(held).set('ingress', 'log');
+    await held.flush();
+    for (const value of ['audit', 'allow']) {
+      await world.sleep(80_000);
+      policies(held).set('ingress', value);
+      assert.deepEqual((await held.flush()).holders, [standIn.name]);
+    }
+    vanish(world, member);
+    await world.sleep(10_000);
+    assert.equal(await ingressAt(joiner), 'allow');
+  });
+});
+
+for (const forget of [false, true]) {
+  test(`the delete of a last entry outlasts a keeper's long absence${forget ? ', also with `forget`' : ''}`, async () => {
+    const config = { tables: { reapEntryMs: 60_000 } };
+    await withTenant(
+      async (world, [, keeper, next], held) => {
+        world.partition([[keeper]]);
+        await world.sleep(20_000);
+        policies(held).delete('ingress');
+        held.leave({ forget });
+        await world.sleep(240_000);
+        world.heal();
+        await world.sleep(60_000);
+        assert.equal(await ingressAt(next), undefined);
+      },
+      [config, config, config, config],
+    );
+  });
+}
+
 test('a new keeper fetches the entries that were written before it was asked', async () => {
   await withTenant(async (world, [member, keeper, next], held) => {
     for (let at = 0; at < 50; at += 1) policies(held).set(`${at}`, 'v');
