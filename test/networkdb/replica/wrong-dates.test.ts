@@ -67,6 +67,19 @@ test('the file of such a member does not count as having the write', async () =>
   });
 });
 
+test('a short-lived entry holds up no message, and a flush only until it has expired', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [tokens] = await Promise.all(world.nodes.map(tokensOf));
+    const [network, other] = world.nodes.map(({ db }) => db.network('shop')!);
+    world.node('n2').setDateOffset(5_000);
+    other!.service('echo', utf8()).serve((text) => text);
+    tokens!.set('brief', 'stolen', { ttlMs: 1_000 });
+    const echo = network!.service('echo', utf8(), { afterWrites: true });
+    assert.equal(await echo.call('n2', 'hello', { timeoutMs: 500 }), 'hello');
+    assert.deepEqual((await network!.flush({ members: 1, timeoutMs: 2_000 })).holders, ['n2']);
+  });
+});
+
 test('a member whose clock is half a minute ahead holds entries, although some end early', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [tokens] = await Promise.all(world.nodes.map(tokensOf));

@@ -51,18 +51,28 @@ export function harmfulLeadMs(
   network: string,
   covered: Covered,
 ): number {
-  const { clock, expiry, localName, nodes, store } = state;
-  const record = nodes.get(member);
+  const record = state.nodes.get(member);
   const leadMs = (record && leads.get(record)) ?? 0;
-  if (leadMs === 0) return 0;
+  return leadMs > 0 && losesEntries(state, leadMs, network, covered) ? leadMs : 0;
+}
+
+/** Whether a clock that is so far ahead ends entries that are still live here. @param upTo - a later write does not count */
+export function losesEntries(
+  state: Context,
+  leadMs: number,
+  network: string,
+  covered: Covered,
+  upTo: number = Infinity,
+): boolean {
+  const { clock, expiry, localName, store } = state;
   const now = expiry.now();
   const isLost = ({ deadline, keyspace, owner, table, time }: TimedEntry): boolean => {
-    if (deadline <= now || networkOf(keyspace) !== network) return false;
+    if (deadline <= now || time > upTo || networkOf(keyspace) !== network) return false;
     const ageMs = Math.max(0, startOfClocks(clock) - dateOfTime(time));
     const hasNeverLived = deadline - now + ageMs <= leadMs;
     if (covered === 'lasting')
       return isLasting(keyspace) && (hasNeverLived || deadline - now > TOLERATED_MS);
     return hasNeverLived && owner === localName && (covered.tables?.includes(table) ?? true);
   };
-  return store.deadlines.someUpTo(now + leadMs, isLost) ? leadMs : 0;
+  return store.deadlines.someUpTo(now + leadMs, isLost);
 }

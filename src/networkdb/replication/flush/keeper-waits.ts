@@ -135,7 +135,8 @@ export class KeeperWaits {
       scope: {},
       members: () => [keeper],
       onProgress: () => {
-        if (!catchUp.outcomes.has(keeper) && attachments.isKeeper(network, keeper)) return;
+        const hasAnswered = catchUp.outcomes.has(keeper) || catchUp.hasExpiredAt(keeper);
+        if (!hasAnswered && attachments.isKeeper(network, keeper)) return;
         catchUp.stop();
         limit.cancel();
         behind.delete(keeper);

@@ -22,7 +22,7 @@ import { chooseTimeUnit } from '../v2/time-unit.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'localName' | 'nodes' | 'versionVectors' | 'tableClock'
+  'attachments' | 'clock' | 'localName' | 'nodes' | 'replica' | 'versionVectors' | 'tableClock'
 >;
 
 /**

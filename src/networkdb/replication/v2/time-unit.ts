@@ -7,10 +7,10 @@ import { otherHolders } from '../../replica/peers/sharing.ts';
  * Decides when table times change to microseconds (`store/table-clock.ts`). The lasting writes of a member of 2.0 carry
  * the date in milliseconds, so they would lose to each earlier write in microseconds that it has not seen. So a node
  * changes the unit only if it knows the cluster, and no such member in it. A failed one counts, because it may be on the
- * other side of a partition.
+ * other side of a partition, also if this node has only been told of it.
  */
 
-type Context = Uses<'attachments' | 'localName' | 'nodes' | 'tableClock'>;
+type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'tableClock'>;
 
 /** The member that the last search has found. Every write asks, and needs no new search while that one is there. */
 const found = new WeakMap<NodeTable, string>();
@@ -26,7 +26,10 @@ export function chooseTimeUnit(state: Context, network: string): void {
 }
 
 /** A node knows the cluster once it is ready, or has the member list of one that is. */
-export function knowsCluster(state: Context, network: string): boolean {
+export function knowsCluster(
+  state: Uses<'attachments' | 'localName' | 'nodes'>,
+  network: string,
+): boolean {
   const { attachments } = state;
   if (attachments.held(network)?.hasBeenReady === true) return true;
   return otherHolders(state, network).some(
@@ -42,5 +45,5 @@ function knowsMemberOfRelease2(state: Context): boolean {
   if (known !== undefined && isOne(known)) return true;
   const name = [...nodes.failed, ...nodes.names('active')].find(isOne);
   if (name !== undefined) found.set(nodes, name);
-  return name !== undefined;
+  return name !== undefined || state.replica.failureReports.reportsRelease2();
 }

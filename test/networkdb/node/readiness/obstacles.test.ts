@@ -101,6 +101,7 @@ const HOLDER = {
   address: { host: '10.0.0.1', port: 7946 },
   saves: false,
   hasEnded: false,
+  notRelease2: true,
   failure: {},
   expiresAt: 0,
 };

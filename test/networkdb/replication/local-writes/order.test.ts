@@ -194,6 +194,46 @@ slow('an upgrade keeps the order of 2.0, and then orders bursts', needs(LAST_REL
   });
 });
 
+slow(
+  'a member of 2.0 that is cut off keeps its place while all others are replaced',
+  needs(LAST_RELEASE),
+  async () => {
+    await withShop([LAST_RELEASE], async (shop) => {
+      const { world } = shop;
+      const cutOff = await shop.start(LAST_RELEASE);
+      const side = [await shop.start(LAST_RELEASE), await shop.start(LAST_RELEASE)];
+      await shop.assertAllCanWrite();
+      world.partition([[cutOff]]);
+      await world.sleep(30_000);
+      for (let replaced = 0; replaced < 4; replaced += 1) {
+        side.push(await shop.start(TODAY, { join: [...side] }));
+        await side.shift()!.stop();
+      }
+      tableOf(side[0]!, 'network').set('theme', 'light');
+      await world.sleep(1_000);
+      tableOf(cutOff, 'network').set('theme', 'dark');
+      world.heal();
+      await cutOff.db.join([side[0]!.host]);
+      await world.sleep(30_000);
+      shop.assertAllHave('network', 'theme', 'dark');
+    });
+  },
+);
+
+test('a member of 3.0 that has failed does not keep its successors from ordering bursts', async () => {
+  await withShop([], async (shop) => {
+    const [first, lost] = [await shop.start(), await shop.start()];
+    await shop.start();
+    shop.world.partition([[lost]]);
+    await shop.world.sleep(30_000);
+    const joiner = await shop.world.spawn({ join: [first] });
+    await joiner.db.joinNetwork('other');
+    const table = joiner.db.network('other')!.table('jobs', utf8());
+    table.set('job', 'queued');
+    assert.ok(table.get('job', { detail: true })!.time > 2 ** 44);
+  });
+});
+
 for (const meets of ['the cluster', 'each other'])
   slow(
     `a rollback whose members meet ${meets} first loses nothing`,
