@@ -88,7 +88,7 @@ slow('a stop does not wait for the answer to a frozen member', async () => {
     await world.sleep(2_000);
     const asker = await world.spawn();
     await open(asker);
-    await world.sleep(12);
+    await world.sleep(16);
     asker.pause(60_000);
     const began = world.now;
     let leftAt = Infinity;
