@@ -43,6 +43,8 @@ slow('a rotation does not miss a member that has left or was replaced', async ()
     await world.until(() => db.members().length === 2);
     await world.spawn({ name: 'n4' });
     await world.until(() => db.members().length === 3);
+    // A leave right after its arrival would make the newcomer that member's successor.
+    await world.sleep(1_000);
     await world.node('n2').stop();
     await world.until(() => db.members().length === 2);
     assert.deepEqual((await db.rotateKey({ revoke: false })).missing, []);
