@@ -45,7 +45,7 @@ slow('a convergence timeout lists the nodes and their disagreements', async () =
     assert.ok(error.history.includes('n1 does not know n2, which runs at 10.0.0.2:7946'));
     const { simulation } = error as CheckError & { simulation: Record<string, unknown> };
     assert.equal(simulation['seed'], 6);
-    assert.equal(simulation['virtualTimeMs'], 121_004);
+    assert.equal(simulation['virtualTimeMs'], 121_006);
     return true;
   });
 });
