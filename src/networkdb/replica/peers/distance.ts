@@ -1,4 +1,5 @@
 import type { Uses } from '../context.ts';
+import { runsRelease3 } from './kinds.ts';
 
 /*
  * The short timeouts for a member's answer were chosen for a local network. With a distant member they would expire
@@ -21,6 +22,12 @@ const ONE_WAY_SHARE = 0.6;
 export function distanceMs({ membership }: Context, member: string): number {
   const roundTripMs = membership.pings.roundTripMsTo(member);
   return Math.round(ANSWER_MARGIN * Math.max(0, roundTripMs - LOCAL_MS));
+}
+
+/** What the Noise handshake adds to each stream with a member. It is 0 on a local network. */
+export function handshakeMs(state: Context & Uses<'nodes'>, member: string): number {
+  if (!runsRelease3(state, member)) return 0;
+  return Math.max(0, state.membership.pings.roundTripMsTo(member) - LOCAL_MS);
 }
 
 /** The time in which something that is sent now reaches a member, or comes from it. At least `usualMs`. */

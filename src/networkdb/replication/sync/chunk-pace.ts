@@ -16,7 +16,7 @@ const FIRST_CHUNK_BYTES = 32_768;
 /** A fast uplink goes on with this size. */
 export const SECOND_CHUNK_BYTES = 262_144;
 const MIN_CHUNK_BYTES = 16_384;
-/** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs a round trip or two. */
+/** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs about three round trips. */
 const MAX_CHUNK_BYTES = 4_194_304;
 
 /** A chunk that takes more than this share of `bulkSyncTimeoutMs` is slow. */
