@@ -114,7 +114,7 @@ scene('a silent holder beside another service', [FORGET, OFF_THE_SEEDS], async (
   list(world, 1, 2);
   const other = await startService(world, 1, DNS, { service: 'billing' });
   // Without a keeper, so that the entries are lost with their holder.
-  const holder = await startService(world, 2, DNS);
+  const holder = await startService(world, 2, { ...DNS, tables: { copies: 1 } });
   await Promise.all([other.network.ready(), holder.network.ready()]);
   await world.sleep(3_000);
   holder.settings.set('vat', '19');

@@ -240,7 +240,7 @@ slow('a member by whose date an entry has long expired does not hold up a flush'
       b.node.setDateOffset(86_400_000);
       a.network.table('leases', utf8(), { lifetime, ttlMs: 2_000 }).set('key', 'value');
       const { holders } = await a.network.flush({ timeoutMs: 2_000 });
-      assert.deepEqual(holders, [b.node.name]);
+      assert.deepEqual([holders, a.warnings], [[], ['WARN_CLOCK_BEHIND']]);
     });
   }
 });
