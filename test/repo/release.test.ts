@@ -74,13 +74,13 @@ slow(
 
 slow("a figure's command is refused if its script, option or row is gone", NEEDS_UNIX, (t) => {
   const folder = copyOf(t, 'package.json', 'docs/reference/performance.md', 'benchmarks/README.md');
-  symlinkSync(resolve('.scratch'), join(folder, '.scratch'));
+  for (const path of ['sim', 'benchmarks/main.ts']) symlinkSync(resolve(path), join(folder, path));
   const page = join(folder, 'docs/reference/performance.md');
   writeFileSync(page, 'npm run bench -- --rows aes-gcm # fine\nnpm run bench -- proxy --runs 3\n');
   appendFileSync(page, '`npm run gone`\nnpm run bench -- --rows gone\n');
   writeFileSync(
     join(folder, 'benchmarks/README.md'),
-    '`npm run NAME`\n## Further results\nnpm run sim -- rapid --gone\n',
+    '`npm run NAME`\n## Further results\nnpm run sim -- life --gone\n',
   );
   assert.match(
     call(folder, 'checks.js', 'figureProblems()'),
