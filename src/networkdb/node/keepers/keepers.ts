@@ -140,7 +140,7 @@ export class Keepers implements KeeperHooks {
   memberLeaves(own: OwnAttachment, forget: boolean): void {
     const { frozen, state } = this.#parts;
     const { network } = own;
-    if (forget) return this.#forget(own);
+    if (forget && !this.#keepsDeletes(own)) return this.#forget(own);
     if (sizeOf(state, network).entries === 0 || frozen.hasOldMember(network))
       return void leave(this.#parts, own, false);
     const isOfFile =
@@ -238,11 +238,9 @@ export class Keepers implements KeeperHooks {
     const own = state.attachments.held(network);
     if (state.attachments.joined(network) !== undefined || !isWipedBy(state, network, node, upTo))
       return;
-    // The deletes outlast the news of the wipe, for a failed holder that may return later.
+    // A copy without entries stays for a failed holder that may return later.
     const { failureReports } = state.replica;
-    const hasOnlyDeletes =
-      state.replica.liveLasting(network) === 0 && sizeOf(state, network).entries > 0;
-    if (hasOnlyDeletes && failureReports.hasEverHeld(network)) return;
+    if (state.replica.liveLasting(network) === 0 && failureReports.hasEverHeld(network)) return;
     if (own === undefined) {
       frozen.keeping(network)?.end();
       return state.replica.forgetLasting(network);
@@ -280,7 +278,12 @@ export class Keepers implements KeeperHooks {
     if (isLoss && nodes.isFailed(node)) this.#freshness.holderFailed(own, node);
     if (own.keeps === undefined && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
       return;
-    if (isLoss) this.recruiter.lost(network, node);
+    if (isLoss) {
+      const { file, keeps } = attachments.peer(node, network) ?? {};
+      // A last copy that a stop has handed on would otherwise stay alone for a whole deploy.
+      const isHeir = own.origin?.kind === 'asked' && own.origin.isLast && own.origin.by === node;
+      this.recruiter.lost(network, node, !isHeir && (keeps === undefined || file !== undefined));
+    }
     this.#agenda.soon(network);
   }
 
@@ -376,12 +379,29 @@ export class Keepers implements KeeperHooks {
     dropCopy(this.#parts, own);
   }
 
+  /** Deletes of all entries outlast a deploy, as the news of a wipe does not. So the last member keeps them instead. */
+  #keepsDeletes(own: OwnAttachment): boolean {
+    const { state } = this.#parts;
+    const { network } = own;
+    if (state.replica.liveLasting(network) > 0 || sizeOf(state, network).entries === 0)
+      return false;
+    return (
+      !state.attachments.hasRelease2 &&
+      own.readyAt !== null &&
+      stayingMembers(state, network).length === 0
+    );
+  }
+
   #forget(own: OwnAttachment): void {
     const { state } = this.#parts;
     const { network } = own;
     const members = stayingMembers(state, network);
     const isAble = mayWipe(state, own);
-    if (leave(this.#parts, own, true, isAble && members.length === 0)) this.#keepSpare(network);
+    const wipes = isAble && members.length === 0;
+    if (leave(this.#parts, own, true, wipes)) this.#keepSpare(network);
+    // An empty copy tells joiners not to wait for a silent keeper, and that one of the wipe, however late it returns.
+    else if (wipes && own.forgets === true && state.replica.failureReports.hasEverHeld(network))
+      this.#begin(network, 'live', { kind: 'leave' });
     if (!isAble || members.length === 0 || own.forgets !== true) return;
     this.#forgotBeside.set(network, members);
     state.life.after(
@@ -494,14 +514,15 @@ export class Keepers implements KeeperHooks {
       return mayBeWiped && isWiped(state, network);
     }
     const hasDeletes = sizeOf(state, network).entries > 0;
-    const isAwaited = hasDeletes
+    const hasNews = hasDeletes || (own.wipedUpTo !== undefined && own.keeps === 'live');
+    const isAwaited = hasNews
       ? replica.failureReports.hasEverHeld(network)
       : own.keeps === 'fetching' && attachments.holderCount(network) > 1;
     const leftMs =
       (emptied.since ??= clock.now()) +
       (hasDeletes || origin?.kind === 'restore' ? attachmentRetentionMs(options) : EMPTY_MS) -
       clock.now();
-    if (isAwaited && hasDeletes) emptied.awaitedAt = clock.now();
+    if (isAwaited && hasNews) emptied.awaitedAt = clock.now();
     if (leftMs <= 0 && !isAwaited && clock.now() - emptied.awaitedAt >= RETURN_MS) return true;
     this.#agenda.after(network, leftMs > 0 ? leftMs : RECHECK_MS);
     return false;

@@ -36,8 +36,10 @@ type Parts = Pick<Replication, 'confirmations' | 'frozen' | 'keeperWaits' | 'lin
 
 /** A member gets this long to answer and to show up as a holder, before the next is asked. */
 const ANSWER_MS = 1_000;
-/** A holder that has stopped, or whose peers start with it, gets this long to be replaced. So a deploy copies nothing. */
+/** A holder that may return from a stop, or start with this node, gets this long for that. So a deploy copies nothing. */
 const DEPLOY_MS = 30_000;
+/** There is one such wait within this time, or a job that comes and goes would keep a network at one copy. */
+const DEPLOYS_APART_MS = 120_000;
 /** The most members that are asked within `ROUND_MS`, or at a stop unless most hang. When a whole cluster stops, everybody refuses. */
 const MAX_ASKED = 6;
 /** A member is asked about a network at most once in this time. */
@@ -59,6 +61,8 @@ interface Search {
   /** The member whose answer is due, or that has agreed and is no holder yet. */
   asking: { readonly member: string; readonly until: number } | null;
   notBefore: number;
+  /** When the last wait for a deploy began. */
+  deployedAt: number;
   pauseMs: number;
   /** Since when the network has had too few copies, although the cluster has a place for another. */
   scarceSince: number | null;
@@ -78,6 +82,7 @@ export class Recruiter {
       askedAt: new Map(),
       asking: null,
       notBefore: -Infinity,
+      deployedAt: -Infinity,
       pauseMs: 0,
       scarceSince: null,
     }));
@@ -111,13 +116,16 @@ export class Recruiter {
   /** Asks nobody for as long as the other holders of a deploy may need to start. */
   awaitDeploy(network: string): void {
     const search = this.#searches.of(network);
-    search.notBefore = Math.max(search.notBefore, this.#parts.state.clock.now() + DEPLOY_MS);
+    const now = this.#parts.state.clock.now();
+    if (now - search.deployedAt < DEPLOYS_APART_MS) return;
+    search.deployedAt = now;
+    search.notBefore = Math.max(search.notBefore, now + DEPLOY_MS);
   }
 
-  /** Call this when another holder has gone. */
-  lost(network: string, holder: string): void {
+  /** Call this when another holder has gone. @param mayReturn - whether a restart would make it a holder again */
+  lost(network: string, holder: string, mayReturn: boolean): void {
     const { clock, nodes } = this.#parts.state;
-    if (nodes.get(holder)?.state === 'left') return this.awaitDeploy(network);
+    if (mayReturn && nodes.get(holder)?.state === 'left') return this.awaitDeploy(network);
     if (!nodes.isFailed(holder)) return;
     this.#doubt(holder);
     const search = this.#searches.get(network);
@@ -154,12 +162,12 @@ export class Recruiter {
       return this.#recruit(network, search, lockHolder, true);
     this.#agenda.after(network, lockHolder === undefined ? ROUND_MS : REMINDER_MS);
     if (!isShort) return;
-    if (now < search.notBefore) return this.#agenda.after(network, search.notBefore - now);
     const isAlone = this.#holders(network).length === 1;
     const places = this.#bystanders(network).filter(
       (it) => isAlone || this.#hostOf(it) !== this.#hostOf(localName),
     );
     search.scarceSince = places.length === 0 ? null : (search.scarceSince ?? now);
+    if (now < search.notBefore) return this.#agenda.after(network, search.notBefore - now);
     const member = this.#nextOf(network, search, places);
     if (member !== undefined) return this.#recruit(network, search, member, false);
   }

@@ -159,6 +159,69 @@ for (const forget of [false, true]) {
   });
 }
 
+test('an idle network has two copies all through a deploy that gives new names', async () => {
+  await withTenant(async (world, hosts, held) => {
+    held.leave();
+    for (const old of hosts) {
+      await (await world.spawn()).db.joinNetwork('hosts');
+      await old.stop();
+      await world.sleep(3_000);
+      assert.equal(keepersIn(world).length, 2, `after the stop of ${old.name}`);
+    }
+  });
+});
+
+test('a job that comes and goes does not keep a network at one copy', async () => {
+  await withTenant(async (world, [member]) => {
+    await member.stop();
+    for (let run = 0; run < 3; run += 1) {
+      await world.sleep(20_000);
+      const job = await world.spawn();
+      await ingressAt(job);
+      await job.stop();
+    }
+    await world.sleep(1_000);
+    assert.equal(keepersIn(world).length, 2);
+  });
+});
+
+for (const deletes of [true, false]) {
+  test(`a removal ${deletes ? 'with' : 'without'} deletes beside a silent keeper blocks no join, and holds at its return`, async () => {
+    await withTenant(async (world, [, keeper, next, last], held) => {
+      world.partition([[keeper]]);
+      await world.sleep(20_000);
+      if (deletes) policies(held).delete('ingress');
+      held.leave({ forget: true });
+      await world.sleep(10_000);
+      assert.equal(await ingressAt(next), undefined);
+      next.db.network('tenant')?.leave();
+      world.heal();
+      await world.sleep(60_000);
+      assert.deepEqual([keepersIn(world), await ingressAt(last)], [[], undefined]);
+    });
+  });
+}
+
+test('a removal outlasts a deploy, for a keeper that returns from its file', async () => {
+  await withTenant(
+    async (world, [member, keeper, ...others], held) => {
+      await world.sleep(2_000);
+      await keeper.stop();
+      policies(held).delete('ingress');
+      held.leave({ forget: true });
+      for (const host of [member, ...others]) {
+        await world.sleep(5_000);
+        await host.stop();
+        await (await world.restart(host)).db.joinNetwork('hosts');
+      }
+      const returned = await world.restart(keeper);
+      await world.sleep(10_000);
+      assert.equal(await ingressAt(returned), undefined);
+    },
+    [WITH_FILE, WITH_FILE, WITH_FILE, WITH_FILE],
+  );
+});
+
 test('a new keeper fetches the entries that were written before it was asked', async () => {
   await withTenant(async (world, [member, keeper, next], held) => {
     for (let at = 0; at < 50; at += 1) policies(held).set(`${at}`, 'v');
