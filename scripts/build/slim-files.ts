@@ -22,6 +22,11 @@ export function slimFiles(): Rolldown.Plugin {
         // Only the bundler indents with tabs, so none of them is part of a template literal.
         const indents = chunk.code.split('\n').map((line) => line.search(/[^\t]|$/));
         chunk.code = chunk.code.replace(/^\t+/gm, '');
+        if (chunk.name.startsWith('cli/')) {
+          // npx starts the command without --enable-source-maps.
+          Reflect.deleteProperty(bundle, `${chunk.fileName}.map`);
+          chunk.code = chunk.code.replace(/^\/\/# sourceMappingURL=.*/m, '');
+        }
         const file = bundle[`${chunk.fileName}.map`];
         if (file?.type !== 'asset') continue;
         const map = JSON.parse(file.source as string) as { mappings: string };

@@ -11,7 +11,12 @@ export interface Break {
 }
 
 /** Every pattern must match something, so empty this list when a newer release is pinned. */
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [
+  {
+    step: 'A typed fake of `joinCluster()` or `listen()` does not compile',
+    uses: /: (joinCluster|listen), (fake with a result|typed wrapper) /,
+  },
+];
 
 /** @returns each finding that no break explains, and a line for each break that explains none */
 export function unexplained(

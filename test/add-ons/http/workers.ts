@@ -25,7 +25,11 @@ if (cluster.isPrimary) {
     await listen(db, createServer()),
   ];
   process.send!(servers.map(({ url }) => url));
-  while ((await once(process, 'message'))[0] !== 'stop');
+  await new Promise<void>((resolve) => {
+    process.on('message', (order) => {
+      if (order === 'stop') resolve();
+    });
+  });
   await Promise.all([db.close(), ...servers.map(({ close }) => close())]);
   cluster.worker!.disconnect();
 }
