@@ -165,6 +165,7 @@ export class QueryClient {
   async #listen(): Promise<void> {
     const { keyManager, config, ports, server } = this.#parts;
     keyManager.requests.isCommand = true;
+    this.#parts.time.isBorrowed = true;
     this.#parts.localProcesses.startAsCommand();
     const inbound = new Inbound(this.#parts, 'queryClient');
     this.#parts.client.refusalNotices = new RefusalNotices(this.#parts);
