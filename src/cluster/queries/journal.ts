@@ -40,14 +40,21 @@ export class Journal {
   constructor({ events, ports, table }: Uses<'events' | 'ports' | 'table'>) {
     const { listeners } = events;
     this.#clock = ports.clock;
-    const keepEvent = (kind: string, name: string, incarnation: number): void => {
-      const startId = table.get(name)?.startId;
+    const keepEvent = (
+      kind: string,
+      name: string,
+      incarnation: number,
+      startId = table.get(name)?.startId,
+    ): void => {
       const process = startId?.length ? { process: toHex(startId), incarnation } : {};
       this.#keep(this.#events, MAX_EVENTS, { kind, text: name, process });
     };
     for (const kind of ['join', 'suspect', 'fail', 'leave'] as const)
       listeners.on(kind, ({ name, incarnation }) => keepEvent(kind, name, incarnation));
-    events.onRestart.add(({ name, incarnation }) => keepEvent('join', name, incarnation));
+    events.onRestart.add(({ name, incarnation }, former) => {
+      keepEvent('fail', name, former.incarnation, former.startId);
+      keepEvent('join', name, incarnation);
+    });
     listeners.on('join', ({ isLocal }) => {
       if (!isLocal) this.#metAt = this.#count;
     });

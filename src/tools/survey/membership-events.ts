@@ -66,6 +66,31 @@ export function findReported<Event extends Known>(
     .find((event) => event !== undefined);
 }
 
+/**
+ * Moves the events of a process before the join of its successor. A new process dates its join at its start, while the
+ * others notice only afterwards that the old one has ended.
+ *
+ * @param events - those of one member
+ */
+export function orderByProcess(events: readonly (Known & { at: number })[]): void {
+  const named = events.filter(({ process }) => process !== null).sort((a, b) => b.at - a.at);
+  for (const join of named.filter(({ kind }) => kind === 'join')) {
+    const late = named.filter(
+      (event) => event.at >= join.at && event.process !== join.process && isSeenBefore(event, join),
+    );
+    for (const [place, event] of late.entries()) event.at = join.at - 1 - place;
+  }
+}
+
+/** Whether the first witness of both has seen them in this order. One that restarts uses its numbers again. */
+function isSeenBefore(event: Known, other: Known): boolean {
+  for (const [member, { number, at }] of event.reports) {
+    const place = other.reports.get(member);
+    if (place !== undefined) return number < place.number && at <= place.at;
+  }
+  return false;
+}
+
 /** Whether we have read the report before. A witness that restarts uses its numbers again. */
 function isRepeated({ process, reports }: Known, report: Report): boolean {
   const place = reports.get(report.member);

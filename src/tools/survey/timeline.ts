@@ -3,7 +3,7 @@ import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { number, optional, shape, text } from './fields.ts';
 import type { JournalPlace, Run, Sighting } from './membership-events.ts';
-import { findReported, isOfMembership } from './membership-events.ts';
+import { findReported, isOfMembership, orderByProcess } from './membership-events.ts';
 import type { Answered } from './surveyed.ts';
 
 /** Something that happened in the cluster. */
@@ -24,6 +24,7 @@ export interface ClusterEvent {
 type Told = Omit<ClusterEvent, 'by'> & Sighting & JournalPlace & { readonly member: string };
 
 interface OpenEvent extends ClusterEvent {
+  at: number;
   text: string;
   readonly by: string[];
   process: string | null;
@@ -85,6 +86,8 @@ export class Timeline {
       if (!isOfCaller(event.kind) && event.text.length > same.text.length) same.text = event.text;
       if (same.by.length < MAX_WITNESSES && !same.by.includes(member)) same.by.push(member);
     }
+    for (const family of alike.values()) orderByProcess(family);
+    fresh.sort((a, b) => a.at - b.at);
     this.#events = latestEvents(
       [...this.#events, ...fresh].sort((a, b) => a.at - b.at),
       MAX_EVENTS,
@@ -103,12 +106,14 @@ export class Timeline {
     const lines = await collect(this.#client.ask(via, { ask: 'events' }, ASK_MS)).catch(() => []);
     const now = this.#client.now();
     if (lines.length > 0) this.#runs.set(name, { startedAt: now - status.uptimeMs, heardAt: now });
+    const failed = new Set<string>();
     return lines
       .slice(0, MAX_EVENTS)
       .map(readEvent)
       .filter(({ kind, text, agoMs }) => {
+        if (kind === 'fail') failed.add(text);
         // A member that joins learns of all others at once. That is its join, not theirs.
-        const isOwnStart = status.uptimeMs - agoMs < START_MS;
+        const isOwnStart = status.uptimeMs - agoMs < START_MS && !failed.has(text);
         return kind !== 'join' || text === name || !isOwnStart;
       })
       .map(({ agoMs, ...event }) => ({ ...event, member: name, at: now - agoMs }));
