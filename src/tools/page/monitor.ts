@@ -4,6 +4,7 @@ import type {
   CalledService,
   ClusterEvent,
   Survey,
+  Surveyed,
   Surveyor,
   Tests,
 } from '../survey/index.ts';
@@ -83,14 +84,15 @@ export class Monitor {
 
   async #observe(): Promise<Observation> {
     const { client } = this.#surveyor;
-    const survey = await this.#surveyor.inquire();
+    const startedAt = client.now();
+    const found = await this.#surveyor.inquire();
+    await this.#timeline.update(witnessesAmong(answeredOf(found)));
+    const survey = this.#withLateFailures(found, startedAt);
     const sample = sampleOf(survey, this.#latest?.survey);
-    const answered = answeredOf(survey);
     const [tests, services, tables] = await Promise.all([
       this.#test(survey),
       this.#services(survey),
       listTables(client, survey, this.#latest?.tables ?? []),
-      this.#timeline.update(witnessesAmong(answered)),
     ]);
     const at = client.now();
     const history = [
@@ -106,6 +108,31 @@ export class Monitor {
       events: this.#timeline.events,
       history: history.filter((one) => at - one.at <= HISTORY_MS),
     };
+  }
+
+  /**
+   * A survey reads the states first, and then waits seconds for a silent member, which often fails meanwhile. The
+   * timeline is read last, so it knows better.
+   */
+  #withLateFailures(survey: Survey, startedAt: number): Survey {
+    const ofMembers = this.#timeline.events.filter(({ subject }) => subject === null);
+    const latest = new Map(ofMembers.map((event) => [event.text, event]));
+    const members = survey.members.map((member): Surveyed => {
+      const { name, state, isRunning, absence, indirect } = member;
+      const event = latest.get(name);
+      if (event?.kind !== 'fail' || isRunning || (indirect?.through ?? null) !== null)
+        return member;
+      if (state !== 'suspect' && !(state === 'alive' && event.at > startedAt)) return member;
+      const failedAgoMs = Math.round(this.#surveyor.client.now() - event.at);
+      return {
+        ...member,
+        state: 'dead',
+        queryError: null,
+        absence: absence ?? 'silent',
+        failedAgoMs,
+      };
+    });
+    return { ...survey, members };
   }
 
   /** The callers of a large cluster take long to report, so they are asked at most a fifth of the time. */

@@ -3,6 +3,8 @@ import { test } from 'node:test';
 
 import { QueryClient } from '../../../src/cluster/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import { describe } from '../../../src/tools/page/describe.ts';
+import { Monitor } from '../../../src/tools/page/monitor.ts';
 import type * as Survey from '../../../src/tools/survey/index.ts';
 import {
   answeredOf,
@@ -29,7 +31,7 @@ async function watched() {
     await shop.settle(client.close());
     await shop.close();
   };
-  return { shop, client, survey, close };
+  return { shop, client, surveyor, survey, close };
 }
 
 for (const moment of ['before', 'after']) {
@@ -69,6 +71,41 @@ test('a late report of a kill joins the first, unless the member has run since',
   await shop.kill(5);
   await shop.sleep(60_000);
   assert.deepEqual(await failuresOf('d5'), ['d1,d2', 'd3']);
+  await close();
+});
+
+test('the page lists a frozen member as failed as soon as its timeline does', async () => {
+  const { shop, surveyor, close } = await watched();
+  const monitor = new Monitor(surveyor);
+  await settleFully(shop, monitor.recent());
+  shop.node(4).runtime.pause(40_000);
+  const states = new Set<string | undefined>();
+  for (let second = 0; second < 35; second += 1) {
+    await shop.sleep(1_000);
+    const { events, members } = describe(monitor.look()!, { label: '', showsValues: false });
+    if (events.some(({ kind }) => kind === 'fail'))
+      states.add(members.find(({ name }) => name === 'd4')?.state);
+  }
+  assert.deepEqual([...states], ['failed']);
+  await shop.sleep(10_000);
+  await close();
+});
+
+test('a command that outlives a clock that was ahead does not pass its time on', async () => {
+  const { shop, client, survey, close } = await watched();
+  const runtime = createMemoryRuntime({ network: shop.network, host: '10.0.7.7', seed: 7 });
+  runtime.setDateOffset(3_600_000);
+  await shop.add({ bindAddress: '10.0.7.7', runtime });
+  await survey();
+  for (let number = 1; number <= 5; number += 1) await shop.kill(number);
+  await shop.sleep(2_000);
+  const { db, host } = await shop.add({}, shop.node(1).host);
+  const warnings: string[] = [];
+  db.on('warning', ({ code }) => warnings.push(code));
+  assert.equal(answeredOf(await survey()).length, 1);
+  const pong = client.ping({ name: 'd6', address: { host, port: 7946 } }, 500);
+  assert.notEqual(await settleFully(shop, pong), null);
+  assert.deepEqual(warnings, []);
   await close();
 });
 
@@ -117,6 +154,18 @@ for (const address of ['its', 'another']) {
   });
 }
 
+test('a hung process fails before its successor at another address joins', async () => {
+  const shop = await joinedByThird();
+  const seeds = [shop.node(1).host, shop.node(2).host];
+  shop.node(3).runtime.pause(20_000);
+  const { db } = await shop.spawnDb({ nodeName: 'd3', encryption: { keys: [KEY] } });
+  await shop.settle(db.join(seeds));
+  await shop.sleep(8_000);
+  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join']);
+  await shop.sleep(20_000);
+  await shop.close();
+});
+
 test('a process that freezes twice fails twice', async () => {
   const shop = await joinedByThird();
   for (let round = 0; round < 2; round += 1) {
@@ -127,14 +176,14 @@ test('a process that freezes twice fails twice', async () => {
   await shop.close();
 });
 
-test('a restart that is too quick to be a failure is listed as a join', async () => {
+test('a kill is listed even if the restart comes before any suspicion', async () => {
   const shop = await joinedByThird();
   await shop.kill(3);
   await shop.add({ nodeName: 'd3' }, shop.node(3).host);
   await shop.sleep(6_000);
   await shop.kill(4);
   await shop.sleep(20_000);
-  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'join', 'fail']);
+  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join', 'fail']);
   await shop.close();
 });
 
