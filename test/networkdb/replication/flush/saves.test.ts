@@ -102,7 +102,7 @@ for (const [layout, disksOf] of [
   ['shared', () => shared()],
 ] as const) {
   // @shows flush-11
-  test(`a flush rejects while no file works, and the members keep the write: ${layout}`, async () => {
+  test(`a flush rejects only while no file works, and the members keep the write: ${layout}`, async () => {
     await simulate({ nodes: 0 }, async (world) => {
       const disks = disksOf();
       const [other, { network, settings }] = await startAll(world, disks);
@@ -116,7 +116,6 @@ for (const [layout, disksOf] of [
       }
       assert.deepEqual((await network.flush({ durable: false })).saved, []);
       for (const it of disks) if (it !== null) it.fault = null;
-      await world.sleep(6_000);
       assert.equal((await network.flush()).saved.length, 1);
     });
   });
