@@ -64,15 +64,17 @@ function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[]
   const strangers = localProcesses.addresses.filter(isStranger);
   // An earlier start of this node has skipped the replicas of a service whose name it has taken since.
   const isOwnService = localProcesses.skipsStrangers && localProcesses.hasName(network);
-  if (isServing === true && !isOwnService) return blockersAt(strangers);
+  const hasOldCopy = joining?.hasOldCopy === true;
+  const closed = (hasOldCopy ? context.seeds.closedSeeds() : []).map(({ host }) =>
+    closedBesideOldCopy(host),
+  );
+  if (isServing === true && !isOwnService) return [...closed, ...blockersAt(strangers)];
   // Gossip from a third service can make a replica a member without saying which networks it is on. So we wait for the
   // replica's own answer.
   const awaited = isOwnService ? localProcesses.awaited : [];
   const workers = [...emptyLocalPorts(context), ...awaited].filter((it) => !isStranger(it));
-  const hasOldCopy = joining?.hasOldCopy === true;
-  const closed = hasOldCopy ? context.seeds.closedSeeds() : [];
   const blockers = [
-    ...closed.map(({ host }) => closedBesideOldCopy(host)),
+    ...closed,
     ...blockersAt([...workers, ...strangers]),
     ...seedBlockers(
       context,

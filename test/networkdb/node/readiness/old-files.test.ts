@@ -94,6 +94,51 @@ slow(
   },
 );
 
+/** Two members of another network also join these, and stop in turn. The second revokes the tokens. */
+async function stopWithTenants(world: World, tenants: readonly string[]) {
+  const disks = [new MemoryFiles(), new MemoryFiles()] as const;
+  const pods = disks.map((files, at) => start(world, at, files));
+  await world.until(() => pods.every(({ joined }) => joined !== null));
+  const joins = pods.map((pod) => tenants.map((it) => joinOn(pod, it)));
+  await Promise.all(joins.flat());
+  for (const [at, pod] of pods.entries()) {
+    for (const network of await Promise.all(joins[at] ?? [])) {
+      settingsOf(network).set('token', at === 1 ? 'revoked' : 'valid');
+      await network.flush();
+    }
+    await pod.stop();
+  }
+  return disks;
+}
+
+const joinOn = ({ joined }: ReturnType<typeof start>, network: string): Promise<Network> =>
+  (joined as JoinedCluster).db.joinNetwork(network);
+
+slow('a marked network that is joined second waits for the host of a newer file', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const disks = await stopWithTenants(world, ['acme']);
+    const pod = start(world, 0, disks[0]);
+    await world.until(() => pod.joined !== null);
+    const token = joinOn(pod, 'acme').then((it) => settingsOf(it).get('token'));
+    await world.sleep(20_000);
+    start(world, 1, disks[1]);
+    assert.equal(await token, 'revoked');
+  });
+});
+
+slow('marked networks that are joined in turn wait two minutes in all', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const tenants = ['acme', 'bolt', 'cork'];
+    const pod = start(world, 0, (await stopWithTenants(world, tenants))[0]);
+    const since = world.now;
+    await world.until(() => pod.joined !== null);
+    for (const tenant of tenants) await joinOn(pod, tenant);
+    const tookMs = world.now - since;
+    assert.ok(tookMs > 110_000 && tookMs < 135_000, `${tookMs} ms`);
+    assert.match(pod.warnings.join(), /is ready on cork .* stopped before others/);
+  });
+});
+
 slow('the file that stopped last starts at once', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const last = start(world, 2, (await stopInTurn(world))[2]);
