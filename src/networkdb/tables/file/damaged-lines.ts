@@ -8,8 +8,10 @@
 
 // oxlint-disable-next-line no-control-regex -- they are what it looks for
 const CONTROL = /[\0-\x08\x0b\x0c\x0e-\x1f]/;
-/** The end of a checksum, and the start of the list that it covers. Or what is left of the word `cluster`. */
-const CHECKED_TEXT = /[\da-f]{7} \[|^#luster "/;
+/** What is left of a line's list: its start, a comma between its items, or the time. Or of the word `cluster`. */
+const CHECKED_TEXT = /[\da-f]{7} \[|\["|",(?:"|\d+[,\]]|true\]|false\])|"\]$|^#luster "/;
+/** No line with a checksum is shorter. */
+const SHORTEST_LINE = 16;
 const JOINED_TO_NEXT = /[*J\ufffd](?:#\w+ )?[\da-f]{8} \[/;
 const JOINED_TO_FORMER = /\][*J\ufffd](?:[\da-f#n]|$)/;
 
@@ -17,6 +19,11 @@ const JOINED_TO_FORMER = /\][*J\ufffd](?:[\da-f#n]|$)/;
 export function isDamagedComment(line: string): boolean {
   // What `shrink.ts` leaves behind `##` is the rest of any line.
   return CONTROL.test(line) || (line.startsWith('##') ? JOINED_TO_NEXT : CHECKED_TEXT).test(line);
+}
+
+/** Whether a line is empty, or has too few blanks to have been another line. The node writes no line of blanks. */
+export function isEmptyLine(written: string): boolean {
+  return written.length < SHORTEST_LINE && written.trim() === '';
 }
 
 /** Whether an unreadable line can be the start of one line. */

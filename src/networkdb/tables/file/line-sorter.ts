@@ -4,7 +4,7 @@ import { locationKey } from '../../store/map-keys.ts';
 import { endOf, isExpiredStub } from '../../store/expired-stubs.ts';
 import { isExpiring, networkOf } from '../../store/keyspaces.ts';
 import { compareText } from '../../store/text-order.ts';
-import { canBeCut } from './damaged-lines.ts';
+import { canBeCut, isEmptyLine } from './damaged-lines.ts';
 import type { Sorting, Span } from './shrink.ts';
 import { roleOf } from './tables-file-text.ts';
 
@@ -80,7 +80,7 @@ export class LineSorter {
 
   /** Takes the next line. @param text - with its line feed, if it has one */
   add({ start, end }: Span, text: string): void {
-    if (text.trim() === '') return void (this.#unreadable = null);
+    if (isEmptyLine(text)) return void (this.#unreadable = null);
     const role = roleOf(text);
     const line: Line = { start, end, fate: 'kept' };
     if (role.kind === 'cut' && this.#unreadable !== null) this.#unreadable.fate = 'struck';

@@ -86,6 +86,17 @@ test('no run of zeros passes for a comment, a cut or a delete', () => {
       check(Buffer.from(FILE).fill(0, at, Math.min(at + length, FILE.length)), `zeros at ${at}`);
 });
 
+test('a line that is overwritten with blanks, or with the start of a comment, is damage', () => {
+  const text = FILE.toString('latin1');
+  for (const { 0: line, index } of text.matchAll(/^(#\w+ )?[\da-f]{8} .*\]$/gm))
+    for (const start of ['# ', '#'.padEnd(12), ' '.repeat(line.length)]) {
+      const damaged = Buffer.from(FILE);
+      damaged.write(start, index);
+      check(damaged, `"${start}" at ${index}`);
+    }
+  assert.equal(roleOf(`${' '.repeat(40)}\n`).kind, 'unreadable');
+});
+
 test('shrinking a file in place keeps the damage that looks like a comment', () => {
   const line = entryOf('a', 'on');
   for (const damaged of [`#${line.slice(1)}`, `##cut*${line}`, '## \0\0\0'])
