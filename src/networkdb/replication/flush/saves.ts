@@ -59,6 +59,7 @@ export interface SaveTask {
 
 const NO_FILE =
   'no member that holds them has one: set NETWORKDB_TABLES_FILE or the option tables.file';
+const NO_ANSWER = 'is saved by networkdb 2.0, which cannot confirm that: finish the upgrade';
 
 /** How long a file may take before another is asked too. The pause doubles, because the answers may only be far away. */
 const HEDGE_MS = 50;
@@ -132,7 +133,9 @@ export class Saving {
     if (answers.includes('asked') || answers.includes('later')) return null;
     if (answers.includes('failed')) return this.#failures().join('; ');
     if (answers.includes('elsewhere')) return null;
-    return this.#task.durable === true ? NO_FILE : [];
+    if (this.#task.durable !== true) return [];
+    const older = this.#othersWithFile().filter((it) => !runsRelease3(this.#parts.state, it));
+    return older.length === 0 ? NO_FILE : `the file of ${listed(older)} ${NO_ANSWER}`;
   }
 
   /** Says what it waits for. */
@@ -270,10 +273,18 @@ export class Saving {
       if (name === this.#experience.favourite) return 0;
       return attachments.isReady(network, name) ? 1 : 3;
     };
-    const others = otherHolders(state, network)
-      .filter((it) => attachments.peer(it, network)?.file !== undefined && runsRelease3(state, it))
+    const others = this.#othersWithFile()
+      .filter((it) => runsRelease3(state, it))
       .sort((a, b) => rank(a) - rank(b));
     return replica.disk === null ? others : [localName, ...others];
+  }
+
+  #othersWithFile(): string[] {
+    const { state } = this.#parts;
+    const { network } = this.#task;
+    const hasFile = (it: string): boolean =>
+      state.attachments.peer(it, network)?.file !== undefined;
+    return otherHolders(state, network).filter(hasFile);
   }
 
   #saying(answer: SaveAnswer): string[] {

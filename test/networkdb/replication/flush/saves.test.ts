@@ -227,7 +227,10 @@ slow('a file whose lock a member of 2.0 has counts as none', needs(LAST_RELEASE)
       settings.set(network.node.name, 'on');
       const { saved, tookMs } = await network.flush();
       assert.deepEqual([saved, tookMs < 50], [[], true]);
-      await assert.rejects(network.flush({ durable: true }), { code: 'ERR_FILE' });
+      await assert.rejects(network.flush({ durable: true }), {
+        code: 'ERR_FILE',
+        message: /is saved by networkdb 2\.0/,
+      });
     }
   });
 });
