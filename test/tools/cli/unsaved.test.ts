@@ -19,7 +19,7 @@ for (const fault of ['full', 'hangs'] as const) {
     assert.match(files.get(TABLES) ?? '', /"dark","1"/);
     files.fault = fault;
     const { exitCode, told } = await set('2');
-    assert.notEqual(exitCode, 0);
-    assert.match(told.join(), /tables file/);
+    assert.equal(exitCode, 1);
+    assert.match(told.join(), /the change is live, .* tables file/);
   });
 }
