@@ -131,9 +131,9 @@ export class LivenessCluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
-  /** A rotation is documented to pause while its caller cannot reach a live member. */
+  /** A rotation is documented to pause while its caller cannot reach a live member, or one has no TCP for the key. */
   canRotate(caller: SimNode): boolean {
-    return !this.hasBrokenPath(caller);
+    return !this.hasBrokenPath(caller) && !this.plan.sick.some(lacksTcp);
   }
 
   /** Each holder confirms directly and needs every write. Where one cannot, a flush to all is documented to time out. */

@@ -53,6 +53,8 @@ export interface SaveTask {
   readonly network: string;
   readonly tables: readonly string[] | undefined;
   readonly durable: true | undefined;
+  /** Whether the caller has chosen to go on without a member. Unless it asks for `durable`, that includes the file. */
+  readonly isSkipped: (name: string) => boolean;
   /** Called when `Saving.outcome` may have changed. */
   readonly onNews: () => void;
 }
@@ -265,7 +267,7 @@ export class Saving {
   #candidates(): string[] {
     const { state } = this.#parts;
     const { attachments, localName, replica } = state;
-    const { network } = this.#task;
+    const { durable, isSkipped, network } = this.#task;
     const rank = (name: string): number => {
       if (attachments.peer(name, network)?.file !== 'own')
         return name === replica.lockHolder ? 2 : 4;
@@ -275,6 +277,7 @@ export class Saving {
     };
     const others = this.#othersWithFile()
       .filter((it) => runsRelease3(state, it))
+      .filter((it) => durable === true || !isSkipped(it))
       .sort((a, b) => rank(a) - rank(b));
     return replica.disk === null ? others : [localName, ...others];
   }

@@ -256,3 +256,16 @@ test('a logout waits for a disk but a login does not, and neither fails with it'
     }
   });
 });
+
+test("a flush that skips suspects waits for a suspect's file only if it is durable", async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const [writer, frozen] = await startAll(world, [null, disk()]);
+    frozen.node.pause(60_000);
+    await world.until(() => writer.node.db.node.isSuspect(frozen.node.name));
+    writer.settings.set('vat', '19');
+    const options = { suspects: 'skip', timeoutMs: 500 } as const;
+    const { missing, saved } = await writer.network.flush(options);
+    assert.deepEqual([missing, saved], [['n2'], []]);
+    await assert.rejects(writer.network.flush({ ...options, durable: true }), /file of n2/);
+  });
+});
