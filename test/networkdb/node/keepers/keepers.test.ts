@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Network, NetworkDBOptions } from '../../../../src/index.ts';
+import type { NetworkDBOptions } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
@@ -10,41 +10,9 @@ import { programOf } from '../../../../testkit/released-program.ts';
 import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
 import { slow } from '../../../support/slow.ts';
+import { ingressAt, keepersIn, keptBy, policies, vanish, withTenant } from './tenant.ts';
 
 const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
-
-const policies = (network: Network) => network.table('policies', utf8(), { lifetime: 'network' });
-const keptBy = ({ db }: SimNode): number => db.stats().tables.kept.entries;
-const keepersIn = ({ nodes }: World): string[] =>
-  nodes.filter((it) => it.isRunning && keptBy(it) > 0).map(({ name }) => name);
-const ingressAt = async ({ db }: SimNode): Promise<string | undefined> =>
-  policies(await db.joinNetwork('tenant', { timeoutMs: 15_000 })).get('ingress');
-
-type Hosts = [member: SimNode, keeper: SimNode, SimNode, SimNode];
-
-/** Runs a test with four hosts, of which the first is on the network `tenant`, and has flushed a policy there. */
-async function withTenant(
-  run: (world: World, hosts: Hosts, held: Network, warnings: string[]) => Promise<void>,
-  configs: readonly NetworkDBOptions[] = [],
-): Promise<void> {
-  await simulate({ seed: 1, checks: true }, async (world) => {
-    const warnings: string[] = [];
-    for (let at = 0; at < 4; at += 1) {
-      const { db } = await world.spawn({ config: configs[at] ?? {} });
-      await db.on('warning', ({ code }) => warnings.push(code)).joinNetwork('hosts');
-    }
-    const hosts = [...world.nodes] as Hosts;
-    const held = await hosts[0].db.joinNetwork('tenant');
-    policies(held).set('ingress', 'deny');
-    await held.flush();
-    await run(world, hosts, held, warnings);
-  });
-}
-
-function vanish(world: World, node: SimNode): void {
-  world.partition([[node]]);
-  node.crash();
-}
 
 // @shows copies-1
 test('a flushed write outlasts the loss of its only member, and then that of its keeper', async () => {
