@@ -24,10 +24,12 @@ export const NOISE_ROW: SuiteRow = {
   needs: ['go'],
   company: 'waits',
   play: async (program, undo) =>
-    exchange(program, undo).then(
-      () => ({ failure: null, note: '', seen: [] }),
-      (error: unknown) => ({ failure: String(error), note: '', seen: [] }),
-    ),
+    exchange(program, undo)
+      .finally(() => undo.run())
+      .then(
+        () => ({ failure: null, note: '', seen: [] }),
+        (error: unknown) => ({ failure: String(error), note: '', seen: [] }),
+      ),
 };
 
 async function exchange(program: string, undo: UndoList): Promise<void> {
