@@ -51,7 +51,8 @@ export class ScriptedJoins extends IdleMember {
       create: (task: Task) => {
         const outcomes = new Map<string, 'holds'>();
         const start = (): unknown => this.confirming.set(task, outcomes);
-        return { outcomes, start, stop: () => this.confirming.delete(task) };
+        const stop = (): unknown => this.confirming.delete(task);
+        return { outcomes, start, stop, hasExpiredAt: () => false };
       },
     };
     this.joinBarrier = new FlusherSide(state, links as never, confirmations as never);
