@@ -14,7 +14,6 @@ import {
   isSameKey,
   isSameList,
   isSendable,
-  isWithheld,
   keysWith,
   MAX_COUNT,
   namesOf,
@@ -195,7 +194,7 @@ function keepOperatorKey(keys: KeyState): KeyState {
 
 /**
  * Takes revoked keys out of the keyring, and forgets the sendable keys that are no longer in use. If there are new
- * sendable keys, it records which of the operator's secret keys could fetch them.
+ * sendable keys, it records that the operator's secret keys could fetch them.
  */
 export function tidy(before: KeyState, changed: KeyState): KeyState {
   const target = targetKey(changed);
@@ -207,10 +206,8 @@ export function tidy(before: KeyState, changed: KeyState): KeyState {
   const sendable = changed.sendable.filter((key) => includesKey(usable, key));
   const exposedTo = sendable.length === 0 ? [] : changed.exposedTo;
   const keys = keepOperatorKey(markNarrow({ ...changed, ring, sendable, exposedTo }));
-  const fresh = without(changed.sendable, before.sendable);
-  if (fresh.length === 0) return keys;
-  const canFetch = (seal: RingKey): boolean => fresh.some((key) => !isWithheld(keys, key, seal));
-  return exposeTo(keys, without(operatorKeys(keys), sendable).filter(canFetch));
+  if (without(changed.sendable, before.sendable).length === 0) return keys;
+  return exposeTo(keys, without(operatorKeys(keys), sendable));
 }
 
 /**

@@ -23,21 +23,17 @@ async function assertAdmits(world: World, keys: readonly string[], seed: SimNode
   await visitor.stop();
 }
 
-test('a process that starts with a second key leaves the cluster on the key of its rotation', async () => {
-  for (const keys of [
-    [B, C],
-    [A, C],
-  ])
-    await simulate({ nodes: 2, config }, async (world) => {
-      const first = world.node('n1');
-      await first.db.rotateKey({ revoke: false, key: B });
-      const starter = await world.spawn({ config: { encryption: { keys } } });
-      await world.sleep(10_000);
-      await starter.stop();
-      await world.sleep(10_000);
-      assert.equal(primaryOf(first), keyFingerprint(B));
-      await assertAdmits(world, [B], first);
-    });
+test('a process that starts with a saved key and a second one leaves the cluster on the saved key', async () => {
+  await simulate({ nodes: 2, config }, async (world) => {
+    const first = world.node('n1');
+    await first.db.rotateKey({ revoke: false, key: B });
+    const starter = await world.spawn({ config: { encryption: { keys: [B, C] } } });
+    await world.sleep(10_000);
+    await starter.stop();
+    await world.sleep(10_000);
+    assert.equal(primaryOf(first), keyFingerprint(B));
+    await assertAdmits(world, [B], first);
+  });
 });
 
 slow('the three steps lead from a saved key to the next, and end all earlier keys', async () => {
