@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { simulate } from '../../../../src/simulator/index.ts';
+import { MemoryFiles, simulate } from '../../../../src/simulator/index.ts';
 import { ingressAt, keepersIn, policies, vanish, withTenant } from './tenant.ts';
 
 // @shows defect-2
@@ -64,5 +64,28 @@ test('two jobs keep the copies of each other, although a service runs beside the
     tenant.leave();
     await world.sleep(5_000);
     assert.deepEqual(keepersIn(world), ['job-1', 'job-2']);
+  });
+});
+
+// @shows defect-6
+test('a keeper that had crashed serves a deleted entry while the later holder is down', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const [config, files] = [{ tables: { file: '/tables' } }, new MemoryFiles()];
+    const member = await world.spawn({ config, files: new MemoryFiles() });
+    const keeper = await world.spawn({ config, files });
+    for (const { db } of [member, keeper]) await db.joinNetwork('hosts');
+    const held = await member.db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    await held.flush();
+    await world.sleep(9_000);
+    keeper.crash();
+    await world.sleep(60_000);
+    policies(held).delete('ingress');
+    await held.flush();
+    await member.stop();
+    const again = await world.spawn({ config, files, join: false });
+    const warnings: string[] = [];
+    again.db.on('warning', ({ code }) => warnings.push(code));
+    assert.deepEqual([await ingressAt(again), warnings], ['deny', []]);
   });
 });
