@@ -1,5 +1,4 @@
-import { readFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 import { Child } from '../../testkit/child.ts';
@@ -9,14 +8,13 @@ import { IdleCycle } from './idle.ts';
 import type { Answer, Order, Place } from './orders.ts';
 import { trafficSoFar } from './traffic.ts';
 
-/* The processes of one side. The standing members share a process for each core. Any other member gets a new one. */
+/* The processes of one side. The standing members share some of them. Any other member gets a new one. */
 
 export type Host = Child<Order, Answer>;
 
 const ORDER_LIMIT_MS = 300_000;
-const SAMPLE_MS = 50;
-/** Linux gives processor time in hundredths of a second. */
-const TICK_MS = 10;
+/** Between two samples of the idle cluster, for each process that they read. */
+const SAMPLE_MS = 25;
 
 export const ask = (host: Host, order: Order): Promise<Answer> =>
   host.ask(order, undefined, ORDER_LIMIT_MS);
@@ -29,10 +27,15 @@ export function residentBytes({ pid }: Host, field: 'VmRSS' | 'VmHWM' = 'VmRSS')
   return 1_024 * Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1]);
 }
 
-/** Reads the processor time of a process without waking it. */
+/** Reads the processor time of a process without waking it. Its own `stat` would round that to 10 ms. */
 function cpuMsOf({ pid }: Host): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
-  return TICK_MS * sum(fields.slice(11, 13).map(Number));
+  const nanosOf = (thread: string): number =>
+    parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'));
+  return sum(readdirSync(`/proc/${pid}/task`).map(nanosOf)) / 1e6;
+}
+
+function usageSoFar(hosts: readonly Host[]): Usage {
+  return { ms: performance.now(), cpuMs: sum(hosts.map(cpuMsOf)), ...trafficSoFar() };
 }
 
 export class Cluster {
@@ -44,11 +47,10 @@ export class Cluster {
   #placed = 0;
 
   /** @param command - starts a process that follows `orders.ts` */
-  constructor(command: readonly string[], size: number) {
+  constructor(command: readonly string[], size: number, processes: number) {
     this.#command = command;
     this.places = Array.from({ length: size }, () => this.newPlace());
-    const length = Math.min(availableParallelism(), size);
-    this.hosts = Array.from({ length }, () => this.newHost());
+    this.hosts = Array.from({ length: processes }, () => this.newHost());
   }
 
   get seed(): string {
@@ -80,29 +82,29 @@ export class Cluster {
       await ask(host, { do: 'add', places, seed });
     }
     await this.askAll({ do: 'meet', count: this.places.length, seed });
-    await this.askAll({ do: 'publish', spreadMs });
+    const turnMs = spreadMs / this.places.length;
+    await Promise.all(
+      hosts.map((host, at) =>
+        delay(at * turnMs).then(() => ask(host, { do: 'publish', spreadMs })),
+      ),
+    );
     await this.askAll({ do: 'list', count: this.places.length });
   }
 
   /** @returns the totals of the standing members and those of `others`, before and after `work` */
   async usageOf(others: readonly Host[], work: () => Promise<unknown>): Promise<Span> {
-    const read = async (): Promise<Usage> => {
-      const reports = [...this.hosts, ...others].map((host) => ask(host, { do: 'report' }));
-      const cpuMs = sum((await Promise.all(reports)).map((answer) => answer.cpuMs));
-      return { ms: performance.now(), cpuMs, ...trafficSoFar() };
-    };
-    const before = await read();
+    const hosts = [...this.hosts, ...others];
+    const before = usageSoFar(hosts);
     await work();
-    return [before, await read()];
+    return [before, usageSoFar(hosts)];
   }
 
   /** Watches the standing members for one cycle. */
   async idle(cycleMs: number): Promise<IdleCycle> {
     const samples: Usage[] = [];
     do {
-      await delay(SAMPLE_MS);
-      const cpuMs = sum(this.hosts.map(cpuMsOf));
-      samples.push({ ms: performance.now(), cpuMs, ...trafficSoFar() });
+      await delay(SAMPLE_MS * this.hosts.length);
+      samples.push(usageSoFar(this.hosts));
     } while (samples.at(-1)!.ms < samples[0]!.ms + cycleMs);
     return new IdleCycle(samples, cycleMs);
   }

@@ -4,13 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type * as Registries from '../../src/add-ons/registry/index.ts';
 import type * as Library from '../../src/index.ts';
 import type { Resolver } from '../../src/runtime/index.ts';
-import { importEntry } from '../../testkit/entry-points.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
 import type { Answer, Order, Place } from './orders.ts';
 import { LARGE_NETWORK, PORT, WRITTEN } from './orders.ts';
 
-/* A process with members of this library: `host.js URL`, where the URL is that of a build's folder. */
+/* A process with members of this library: `host.ts URL`, where the URL is that of a build's folder. */
 
 const SERVICE_NAME = 'members.test';
 const POLL_MS = 100;
@@ -22,9 +21,9 @@ interface Member {
   listed: number;
 }
 
-const build = process.argv[2] ?? '';
-const { joinCluster, NetworkDB, utf8 } = await importEntry<typeof Library>(build, 'index.js');
-const { registry } = await importEntry<typeof Registries>(build, 'add-ons/registry/index.js');
+const load = (path: string): Promise<unknown> => import(`${process.argv[2]}/${path}`);
+const { joinCluster, NetworkDB, utf8 } = (await load('index.js')) as typeof Library;
+const { registry } = (await load('add-ons/registry/index.js')) as typeof Registries;
 
 const members: Member[] = [];
 const lags = new Map<number, number>();
@@ -99,8 +98,8 @@ async function add(places: readonly Place[], seed: string): Promise<void> {
 }
 
 async function publish(spreadMs: number): Promise<void> {
-  for (const member of members) {
-    await delay(spreadMs / members.length);
+  for (const [at, member] of members.entries()) {
+    if (at > 0) await delay(spreadMs / members.length);
     member.publish();
   }
 }

@@ -42,6 +42,10 @@ export class IdleCycle {
   }
 
   #sampled(ms: number, cost: keyof Usage): number {
-    return (this.#samples.findLast((sample) => sample.ms <= ms) ?? this.#samples[0]!)[cost];
+    const at = Math.max(1, this.#samples.findLastIndex((sample) => sample.ms < ms) + 1);
+    const before = this.#samples[at - 1]!;
+    const after = this.#samples[at] ?? before;
+    const share = after === before ? 0 : (ms - before.ms) / (after.ms - before.ms);
+    return before[cost] + share * (after[cost] - before[cost]);
   }
 }

@@ -19,6 +19,8 @@ export interface Plan {
   readonly jobs: readonly Job[];
   /** The standing members. */
   readonly size: number;
+  /** How many processes those share. */
+  readonly processes: number;
   /** How many starts, stops and joins count. */
   readonly rounds: number;
   readonly writesPerSecond: number;
@@ -73,19 +75,24 @@ class Jobs {
     return this.#change(null, this.#plan.size, () => own.stop('SIGKILL'));
   }
 
-  /** The members of one process write in turn. Only the time after the warm-up counts, when any backlog is steady. */
+  /** The members of half of the processes write in turn. Only the time after the warm-up counts, when any backlog is steady. */
   async write(): Promise<Event> {
     const { writesPerSecond: perSecond, writeMs, size } = this.#plan;
-    const count = Math.max(size, Math.ceil((perSecond * writeMs) / 1_000));
-    const write = async (): Promise<number> =>
-      (await ask(this.#cluster.hosts[0]!, { do: 'write', count, perSecond })).sum ?? NaN;
+    const writers = this.#cluster.hosts.slice(0, Math.ceil(this.#plan.processes / 2));
+    const count = Math.ceil(Math.max(size, (perSecond * writeMs) / 1_000) / writers.length);
+    const order = { do: 'write', count, perSecond: perSecond / writers.length } as const;
+    const writeIn = async (host: Host, at: number): Promise<number> => {
+      await delay((at * 1_000) / perSecond);
+      return (await ask(host, order)).sum ?? NaN;
+    };
+    const write = async (): Promise<number> => sum(await Promise.all(writers.map(writeIn)));
     let total = await write();
     const warmAt = Date.now();
     const usage = await this.#cluster.usageOf([], async () => (total = await write()));
     const lags = (await this.#cluster.askAll({ do: 'hold', sum: total })).map((it) => it.lags);
     const times = Object.keys(lags[0] ?? {}).filter((time) => Number(time) >= warmAt);
     const slowest = times.map((time) => Math.max(...lags.map((ofHost) => ofHost?.[time] ?? 0)));
-    return { usage, figures: { times: count, knownMs: median(slowest) } };
+    return { usage, figures: { times: count * writers.length, knownMs: median(slowest) } };
   }
 
   /** One member holds the large table. One new member after another joins its network, and stops again. */
@@ -170,14 +177,14 @@ function figuresOf(job: Job, events: readonly Event[], idle: IdleCycle): Figures
 
 /** @throws Error if a process ends, or if some member's list or table stays wrong */
 export async function play(plan: Plan): Promise<Figures> {
-  const cluster = new Cluster(plan.command, plan.size);
+  const cluster = new Cluster(plan.command, plan.size, plan.processes);
   const jobs = new Jobs(plan, cluster);
   const has = (job: Job): boolean => plan.jobs.includes(job);
   try {
     await cluster.form(plan.spreadMs);
     await delay(plan.restMs);
     // This round does not count. It lets the standing members compile their part.
-    await jobs.startAndStop();
+    if (plan.jobs.some((job) => job !== 'idle' && job !== 'write')) await jobs.startAndStop();
     const removedBefore = await cluster.removals();
     const rounds = [];
     while ((has('start') || has('stop')) && rounds.length < plan.rounds)

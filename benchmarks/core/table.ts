@@ -14,12 +14,31 @@ import type { Job, Plan } from './play.ts';
 
 const UNITS = { ms: 1, kB: 1e3, MB: 1e6, '': 1 };
 
-/** The aim is the highest ratio to Go that we accept. */
-type Row = readonly [name: string, figure: string, unit: keyof typeof UNITS, aim?: number];
+/** By figure, the highest ratio to Go that we accept. */
+type Aims = Readonly<Partial<Record<string, number>>>;
 
-const costs = (bytesAim: number, cpuAim: number): Row[] => [
-  ['bytes', 'bytes', 'kB', bytesAim],
-  ['CPU time', 'cpuMs', 'ms', cpuAim],
+const AIMS: Aims = {
+  'start bytes': 0.08,
+  'start cpuMs': 0.45,
+  'stop bytes': 0.35,
+  'stop cpuMs': 0.8,
+  'kill bytes': 0.35,
+  'kill cpuMs': 0.8,
+  'write bytes': 0.25,
+  'write cpuMs': 0.4,
+  'join bytes': 0.55,
+  'join cpuMs': 0.5,
+  'idle bytes': 0.35,
+  'idle cpuMs': 0.7,
+};
+/** Members with a process each share neither wake-ups nor compiled code. */
+const AIMS_APART: Aims = { 'write cpuMs': 0.5, 'idle cpuMs': 0.8 };
+
+type Row = readonly [name: string, figure: string, unit: keyof typeof UNITS];
+
+const COSTS: readonly Row[] = [
+  ['bytes', 'bytes', 'kB'],
+  ['CPU time', 'cpuMs', 'ms'],
 ];
 const OWN_CPU: Row = ['CPU time of that member', 'ownCpuMs', 'ms'];
 const DIALS: Row = ['connections', 'dials', ''];
@@ -28,7 +47,7 @@ const KNOWN: Row = ['until all know', 'knownMs', 'ms'];
 const ROWS: Readonly<Record<Job, readonly [title: string, ...rows: Row[]]>> = {
   start: [
     'a start',
-    ...costs(0.15, 0.9),
+    ...COSTS,
     OWN_CPU,
     DIALS,
     KNOWN,
@@ -37,36 +56,36 @@ const ROWS: Readonly<Record<Job, readonly [title: string, ...rows: Row[]]>> = {
   ],
   stop: [
     'a stop',
-    ...costs(0.5, 1),
+    ...COSTS,
     OWN_CPU,
     DIALS,
     KNOWN,
     ['until that member has stopped', 'doneMs', 'ms'],
   ],
-  kill: ['a kill', ...costs(0.5, 1.5), DIALS, KNOWN],
-  write: ['a write', ...costs(0.5, 0.5), KNOWN],
+  kill: ['a kill', ...COSTS, DIALS, KNOWN],
+  write: ['a write', ...COSTS, KNOWN],
   join: [
     'a joiner',
-    ...costs(0.7, 0.5),
+    ...COSTS,
     OWN_CPU,
     ['until it has the table', 'knownMs', 'ms'],
     ['its peak memory', 'peakBytes', 'MB'],
   ],
-  idle: ['an idle second', ...costs(0.5, 0.8), ['memory of all members', 'allBytes', 'MB']],
+  idle: ['an idle second', ...COSTS, ['memory of all members', 'allBytes', 'MB']],
 };
 
 /** @param results - for each side, the figures of each run */
 export function tableOf(
-  { jobs, size }: Pick<Plan, 'jobs' | 'size'>,
+  { jobs, size, processes }: Pick<Plan, 'jobs' | 'size' | 'processes'>,
   sides: readonly string[],
   results: readonly (readonly Figures[])[],
 ): ReportTable {
   const rows = jobs.flatMap((job) => {
-    const [title, ...ofJob] = ROWS[job];
-    return ofJob.map(([name, figure, ...rest]): Row => [
-      `${title}: ${name}`,
+    const [subject, ...ofJob] = ROWS[job];
+    return ofJob.map(([name, figure, unit]): Row => [
+      `${subject}: ${name}`,
       `${job} ${figure}`,
-      ...rest,
+      unit,
     ]);
   });
   rows.push(['removals of running instances', 'removals', '']);
@@ -74,11 +93,13 @@ export function tableOf(
     const read = (figures: Figures): number => (figures[figure] ?? NaN) / UNITS[unit];
     return { name, unit, isCount: unit === '', samples: results.map((side) => side.map(read)) };
   });
-  const table = comparisonTable(`The core jobs among ${size} members`, sides, compared);
+  const title = `The core jobs among ${size} members in ${processes} processes`;
+  const table = comparisonTable(title, sides, compared);
   const go = sides.indexOf('Go');
   if (go < 1) return table;
   const aims = compared.map(({ samples }, at) => {
-    const [aim, ratio] = [rows[at]![3], medianOrNull(ratiosOf(samples[0]!, samples[go]!))];
+    const aim = (processes === size ? AIMS_APART : AIMS)[rows[at]![1]];
+    const ratio = medianOrNull(ratiosOf(samples[0]!, samples[go]!));
     if (aim === undefined || ratio === null) return '';
     return `${aim}: ${ratio >= 0 && ratio <= aim ? 'met' : 'missed'}`;
   });

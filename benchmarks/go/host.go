@@ -56,7 +56,7 @@ type host struct {
 }
 
 func hostMembers() {
-	// There is a process for each core. Further threads would only spend processor time on looking for work, and with
+	// There is at least a process for each core. Further threads would only spend processor time on looking for work, and with
 	// the default, a small heap is collected far more often than Node's.
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400)
