@@ -54,6 +54,22 @@ for (const route of ['a link', 'packets'])
     });
   });
 
+for (const route of ['a link', 'packets'])
+  test(`a flush that waits for such a member resolves once its clock is right, by ${route}`, async () => {
+    await simulate({ seed: 1, nodes: 2 }, async (world) => {
+      const [writer, ahead] = world.nodes as [SimNode, SimNode];
+      const [tokens, copy] = await Promise.all(world.nodes.map(tokensOf));
+      ahead.setDateOffset(1.25 * HOUR);
+      if (route === 'packets') world.network.cut(writer.host, ahead.host, 'both', 'streams');
+      tokens!.set('token', 'stolen');
+      const flushing = writer.db.network('shop')!.flush({ members: 1 });
+      await world.sleep(3_000);
+      ahead.setDateOffset(0);
+      assert.deepEqual((await flushing).holders, ['n2']);
+      assert.equal(copy!.get('token'), 'stolen');
+    });
+  });
+
 test('the file of such a member does not count as having the write', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const tokens = await tokensOf(world.node('n1'));

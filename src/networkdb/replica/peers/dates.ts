@@ -31,17 +31,23 @@ export function dateFor(state: Uses<'expiry' | 'nodes'>, member: string): number
   return seconds > 0 && runsRelease3(state, member) ? Math.min(seconds, 2 ** 32 - 1) : 0;
 }
 
-/** Notes the date in a member's confirmation. */
+/** Notes the date in a member's confirmation. @returns how far it is ahead of ours, or 0 */
 export function noteDate(
   { expiry, nodes }: Uses<'expiry' | 'nodes'>,
   member: string,
   seconds = 0,
-): void {
+): number {
   const record = nodes.get(member);
-  if (record === undefined) return;
-  const leadMs = seconds === 0 ? 0 : 1_000 * seconds - expiry.now();
+  if (record === undefined) return 0;
+  const leadMs = seconds === 0 ? 0 : Math.max(0, 1_000 * seconds - expiry.now());
   if (leadMs > 0) leads.set(record, leadMs);
   else leads.delete(record);
+  return leadMs;
+}
+
+/** Whether a member's clock was set back between two confirmations. Their dates have only whole seconds. */
+export function wasSetBack(formerLeadMs: number, leadMs: number): boolean {
+  return leadMs < formerLeadMs - 2_000;
 }
 
 /** How far a member's clock is ahead, if entries that it has confirmed are lost there for that reason. Otherwise 0. */
