@@ -45,7 +45,7 @@ export interface ProtobufOptions {
  * @remarks `T` is not checked against the type. Reads return the result of the type's `decode`: a message
  * instance, with defaults for absent fields on its prototype and 64-bit integers as configured in
  * protobufjs. Unknown fields are dropped, so writing a value back loses any fields that a newer peer
- * added. `verify` checks field types, but not whether an integer fits its field.
+ * added. `verify` checks field types, and that each integer fits its field.
  */
 export function protobuf<T extends object>(
   type: ProtobufType,
@@ -72,12 +72,13 @@ export function protobuf<T extends object>(
       field === undefined ? {} : { field },
     );
   };
+  const fitting = new Set<string>();
   return Object.freeze({
     encode: (value: T): Uint8Array => {
       check(value);
       const encoded = type.encode(value).finish();
       checkSize(encoded.length);
-      if (verify) refuseLosses(value, () => type.decode(encoded));
+      if (verify) refuseLosses(value, () => type.decode(encoded), fitting);
       return encoded;
     },
     decode: (value: Uint8Array): T => {
@@ -90,15 +91,20 @@ export function protobuf<T extends object>(
 }
 
 /**
- * Throws for what `verify` lets pass although protobufjs would change it: a lone surrogate, or an object whose contents
- * are no fields. The type may ignore that field, and other libraries can write such objects. So each is read back.
+ * Throws for what `verify` lets pass although protobufjs would change it: a lone surrogate, an integer that does not
+ * fit, or an object whose contents are no fields. The type may ignore that field, and other libraries can write such
+ * objects. So each is read back.
+ *
+ * @param fitting - the fields that have kept an integer, each with its sign and length. It spares most reads
  */
-function refuseLosses(message: object, readBack: () => object): void {
+function refuseLosses(message: object, readBack: () => object, fitting: Set<string>): void {
+  let decoded: object | undefined;
   const path: string[] = [];
   const seen = new Set<unknown>();
   const check = (what: string, isKept: (read: unknown) => boolean): void => {
     try {
-      const read = path.reduce<unknown>((at, key) => Reflect.get(Object(at), key), readBack());
+      decoded ??= readBack();
+      const read = path.reduce<unknown>((at, key) => Reflect.get(Object(at), key), decoded);
       if (read === undefined || isKept(read)) return;
     } catch {
       // The message does not read back at all.
@@ -107,7 +113,18 @@ function refuseLosses(message: object, readBack: () => object): void {
     const text = `${field === undefined ? 'the value' : `the field ${field}`} ${what}, which protobuf cannot hold`;
     throw new StateError('ERR_TABLE_CODEC', text, field === undefined ? {} : { field });
   };
+  const checkInteger = (value: number): void => {
+    const bits = Math.floor(Math.log2(value < 0 ? -1 - value : value));
+    const kind = `${Math.sign(value)} ${bits} ${path.join('.')}`;
+    if (fitting.has(kind)) return;
+    // A `float` rounds, whereas an integer that is cut changes by far more.
+    const isKept = (read: unknown): boolean => Math.abs(Number(read) / value - 1) < 1e-6;
+    check('is an integer outside the range of its type', isKept);
+    if (fitting.size < MAX_FITTING) fitting.add(kind);
+  };
   const visit = (value: unknown): void => {
+    if (typeof value === 'number' && (value < 0 || value >= 2 ** 31) && Number.isInteger(value))
+      checkInteger(value);
     if (typeof value === 'string' && !value.isWellFormed())
       check('has a lone surrogate', (read) => read === value);
     if (typeof value !== 'object' || value === null) return;
@@ -125,4 +142,6 @@ function refuseLosses(message: object, readBack: () => object): void {
 }
 
 const OPAQUE_TAGS = ['Map', 'Set', 'Date', 'Promise'];
+/** The keys of a map are parts of a field's path, so there is no end to those. */
+const MAX_FITTING = 1_000;
 const DEFAULT_MAX_BYTES = 1_048_576;

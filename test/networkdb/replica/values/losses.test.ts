@@ -108,6 +108,29 @@ test('protobuf() refuses what it would lose, but not in a field that its type ig
   assert.deepEqual(codec.encode(row), codec.encode({ name: 'shop', prices: { tea: 3 } }));
 });
 
+test('protobuf() refuses an integer that its field would cut, also after one that fitted', () => {
+  const { root } = protobufjs.parse(`
+    syntax = "proto3";
+    message Row { int32 small = 1; uint32 count = 2; int64 at = 3; float ratio = 4; repeated sint32 list = 5; }
+  `);
+  const codec = protobuf(root.lookupType('Row'));
+  const now = 1_800_000_000_123;
+  for (let round = 0; round < 2; round += 1) {
+    codec.encode({ small: -(2 ** 31), count: 2 ** 32 - 1, at: now, ratio: now, list: [-1] });
+    for (const value of [
+      { small: now },
+      { small: -(2 ** 31) - 1 },
+      { count: -1 },
+      { count: 2 ** 32 },
+      { at: 1e30 },
+      { list: [2 ** 31] },
+    ]) {
+      const message = new RegExp(`^the field ${Object.keys(value)[0]}\\S* is an integer outside`);
+      assert.throws(() => codec.encode(value), { code: 'ERR_TABLE_CODEC', message });
+    }
+  }
+});
+
 test('a write, a message, a request and a reply are all refused, and change nothing', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [one, other] = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('shop')));
