@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import { json } from '../../../src/networkdb/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
-import { runCommand, settleFully } from '../../support/command.ts';
+import { runCommand, settleFully, startCommand } from '../../support/command.ts';
 import { slow } from '../../support/slow.ts';
 
 const KEY = '07'.repeat(32);
@@ -30,7 +30,9 @@ async function start(options: NetworkDBOptions = {}) {
       input,
       piped: KEY,
     });
-  return { members, run, sleep, visit };
+  const begin = (args: readonly string[]) =>
+    startCommand(cluster, [...args, '--seed', '10.1.0.1', '--key-file', '-'], { input: KEY });
+  return { begin, members, run, sleep, visit };
 }
 
 slow('get, set and delete work on an idle network', async () => {
@@ -41,6 +43,32 @@ slow('get, set and delete work on an idle network', async () => {
   assert.equal(await visit(0, 'acme'), 'gold');
   assert.equal((await run(['delete', 'acme', 'settings', 'plan'])).exitCode, 0);
   assert.equal(await visit(3, 'acme'), undefined);
+});
+
+slow('tables lists an idle network once, without members', async () => {
+  const { run, visit } = await start();
+  await visit(1, 'acme', 'free');
+  const { exitCode, output } = await run(['tables']);
+  const rows = output.split('\n').filter((it) => it.includes('acme'));
+  assert.deepEqual([exitCode, rows.length], [0, 1]);
+  assert.match(rows[0]!, /^acme +settings +1 +0 +0/);
+});
+
+slow('watch shows an idle network, and follows commands and visitors', async () => {
+  const { begin, run, sleep, visit } = await start();
+  await visit(1, 'acme', 'free');
+  const { output } = begin(['watch', 'acme']);
+  const latest = async (): Promise<string> => {
+    await sleep(5_000);
+    return output().trimEnd().split('\n').at(-1)!;
+  };
+  assert.match(await latest(), /^\+ acme settings plan .*"free"/);
+  await run(['set', 'acme', 'settings', 'plan', '"gold"']);
+  assert.match(await latest(), /^~ acme settings plan .*"gold"/);
+  await visit(4, 'acme', 'trial');
+  assert.match(await latest(), /^[+~] acme settings plan .*"trial"/);
+  await run(['delete', 'acme', 'settings', 'plan']);
+  assert.match(await latest(), /^- acme settings plan/);
 });
 
 slow('import restores idle networks into a new cluster, all or one', async () => {

@@ -265,7 +265,7 @@ slow('watch moves on when the machine of its member vanishes', async () => {
   shop.clock.schedule(30_000, () => void shop.node(2).db.close());
   const { output, told } = await shop.run(['watch', 'shop', 'flags']);
   assert.match(output, /before.*\n=\n\+ shop flags after/);
-  assert.ok(told.includes('note: d1 has stopped; watching at d2'));
+  assert.ok(told.includes('note: the watch at d1 has ended; watching at d2'));
   await shop.close();
 });
 

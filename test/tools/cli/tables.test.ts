@@ -104,7 +104,7 @@ slow(
     ]);
     assert.equal(exitCode, 3);
     assert.deepEqual(told, [
-      'note: d2 has stopped; watching at d3',
+      'note: the watch at d2 has ended; watching at d3',
       'networkdb: d3 has ended the watch, and no other member takes it',
     ]);
     await cluster.close();

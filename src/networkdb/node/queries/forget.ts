@@ -8,7 +8,7 @@ import type { FailedMembers } from './failed-members.ts';
 export interface ForgetResult {
   /** How many members had counted it as failed, this one included. */
   readonly forgottenBy: number;
-  /** The members that have not answered. They may still wait for it, so call again. */
+  /** The members that have not answered. They may still wait for it, so call again. Without a cluster key, only those on loopback answer. */
   readonly missing: readonly string[];
 }
 

@@ -4,6 +4,7 @@ import { checkName } from '../../store/names.ts';
 import { isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 import { payloadOf } from '../../store/deadlines.ts';
 import type { TableEngine } from '../engine/engine.ts';
+import { keepsIdle } from './kept-changes.ts';
 import type { EntriesHead, EntryLine, KeeperLine } from './lines.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 
@@ -69,7 +70,7 @@ export function* keptEntryLines(
   const { attachments, expiry, replica, store } = state;
   keepers.wake(network);
   const { keeps } = attachments.held(network) ?? {};
-  if (keeps === undefined || attachments.memberCount(network) > 0) {
+  if (!keepsIdle(state, network)) {
     yield { isHere: false };
     return;
   }

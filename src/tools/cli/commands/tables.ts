@@ -20,11 +20,15 @@ export const tables: Command = {
     const session = await context.session();
     holdersOf(session);
     const survey = await context.clusterView.survey();
-    const [counts, differences] = await Promise.all([
+    const [counts, kept, differences] = await Promise.all([
       countTables(session.client, answeredOf(survey)),
+      countTables(session.client, answeredOf(survey), true),
       findDifferences(session.client, survey),
     ]);
-    const rows = counts.rows.map((row) => {
+    const idle = kept.rows
+      .filter(({ network, table }) => table !== null && !counts.networks.has(network))
+      .map((row) => ({ ...row, bytes: null, members: 0, missing: 0, missingAt: null }));
+    const rows = [...counts.rows, ...idle].map((row) => {
       const found = differences.find(
         (one) => one.network === row.network && one.table === row.table,
       );

@@ -17,21 +17,24 @@ export const watch: Command = {
   words: '[NETWORK [TABLE]]',
   wordCount: [0, 2],
   details:
-    'Without a name it shows all networks, also those that appear later.\nIf its member stops, it carries on with another: it prints = and then all entries again.\nThe line "= NETWORK" means the same for one network.',
+    'Without a name it shows all networks that have a member, also those that appear later.\nIf its member stops, it carries on with another: it prints = and then all entries again.\nThe line "= NETWORK" means the same for one network.',
   run: async (context) => {
     const cluster = await context.session();
     const [network, table] = context.options.words;
     if (network === undefined)
       return new ClusterWatch(context, cluster, (line) => print(context, line)).run();
-    let holder = await findOnNetwork(cluster, network, table);
+    // A watch of a network that has members ends with the last of them.
+    const member = await findOnNetwork(cluster, network, table).catch(() => null);
+    const scope = { network, table, withKept: member === null };
+    let holder = member ?? (await findOnNetwork(cluster, network, table, true));
     for (;;) {
-      await follow(context, cluster, holder, { network, table });
+      await follow(context, cluster, holder, scope);
       const former = holder.name;
-      holder = await nextHolder(cluster, { network, table }, former);
+      holder = await nextHolder(cluster, scope, former);
       tellNotes(context.terminal, [
         former === holder.name
           ? `the connection to ${former} ended; watching there again`
-          : `${former} has stopped; watching at ${holder.name}`,
+          : `the watch at ${former} has ended; watching at ${holder.name}`,
       ]);
       await print(context, { change: 'resync' });
     }
@@ -41,6 +44,8 @@ export const watch: Command = {
 interface Scope {
   readonly network: string;
   readonly table: string | undefined;
+  /** Whether a keeper will do. */
+  readonly withKept: boolean;
 }
 
 /** Prints changes until the member goes away or leaves the network. @throws GossipError if it refuses */
@@ -53,7 +58,7 @@ async function follow(
   const { client } = cluster;
   const over = new AbortController();
   const hasLeft = async (): Promise<boolean> => {
-    const query = { ask: 'entries', network: about.network, table: '', limit: 0 };
+    const query = { ...about, ask: 'entries', table: '', limit: 0 };
     const [line] = await collect<EntriesHead>(client.ask(via, query, CHECK_MS)).catch(() => []);
     return line?.isHere === false;
   };
@@ -81,7 +86,7 @@ async function nextHolder(cluster: Cluster, scope: Scope, former: string): Promi
     return await retryThroughRestart(client, async () => {
       const [list] = (await surveyor.lists()).lists;
       const session = { ...cluster, ...(list && { seed: list.from, nodes: list.nodes }) };
-      return findOnNetwork(session, scope.network, scope.table);
+      return findOnNetwork(session, scope.network, scope.table, scope.withKept);
     });
   } catch (error) {
     if (!isExpected(error)) throw error;

@@ -60,7 +60,7 @@ test("an acknowledgement over a link to its predecessor answers none of a writer
   const answered: number[] = [];
   const number = successor.expect((ack) => answered.push(ack!.number));
   for (const each of [formerNumber, number])
-    successor.received({ number: each, isLeaving: false, fullSize: 0, lacking: [] });
+    successor.received({ number: each, isLeaving: false, fullSize: 0, lacking: [] }, 0);
   assert.notEqual(number, formerNumber);
   assert.deepEqual(answered, [number]);
 });
