@@ -29,6 +29,8 @@ export interface Times {
   leftMs: number | null;
   /** From the canary's first 503 until `networkdb doctor` has named it. */
   diagnosedMs: number | null;
+  /** From killing all members until each has every confirmed write again. */
+  restoredMs: number | null;
   totalMs: number | null;
 }
 
@@ -61,6 +63,8 @@ export interface Figures {
   readonly times: Readonly<Times>;
   /** Writes acknowledged during the key rotation. */
   readonly writesUnderRotation: number;
+  /** Writes that were confirmed just before all members were killed, and that each had again afterwards. */
+  readonly confirmedBeforeKill: number;
   /** Times that a member was suspected, rightly or not. */
   readonly suspicions: number;
   /** Hash of each table at the end, equal on all members. */
@@ -80,6 +84,7 @@ export interface Measured {
   readonly audits: Audit[];
   readonly requests: StageTally[];
   writesUnderRotation: number;
+  confirmedBeforeKill: number;
 }
 
 /** Returns empty measurements. */
@@ -96,11 +101,13 @@ export function nothingMeasured(): Measured {
       returnedMs: null,
       leftMs: null,
       diagnosedMs: null,
+      restoredMs: null,
       totalMs: null,
     },
     audits: [],
     requests: [],
     writesUnderRotation: 0,
+    confirmedBeforeKill: 0,
   };
 }
 
@@ -111,7 +118,7 @@ export function collectFigures(o: {
   readonly met: readonly Met[];
   readonly failed: NonNullable<Figures['failed']> | null;
 }): Figures {
-  const { times, audits, writesUnderRotation } = o.measured;
+  const { times, audits, writesUnderRotation, confirmedBeforeKill } = o.measured;
   const last = audits.at(-1);
   const sum = (valueOf: (audit: Audit) => number): number =>
     audits.reduce((total, audit) => total + valueOf(audit), 0);
@@ -128,6 +135,7 @@ export function collectFigures(o: {
     entries: last?.entries ?? byTable(() => 0),
     times: Object.fromEntries(rounded) as Times,
     writesUnderRotation,
+    confirmedBeforeKill,
     suspicions: o.orchestra.sightings.filter(({ event }) => event === 'suspect').length,
     hashes: last?.hashes ?? byTable(() => ''),
     compared: sum((audit) => audit.compared),

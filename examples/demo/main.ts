@@ -10,7 +10,7 @@ import { LiveView, plainView, silentView } from './screen/view.ts';
 
 /**
  * The demo: a gateway calls HTTP backends by name through a key rotation, a freeze, a crash, a deploy and a broken canary,
- * in about half a minute. Every claim is an expectation with a deadline, and the first failure exits with code 1. Child
+ * and confirmed writes outlast the kill of all members, in about half a minute. Every claim is an expectation with a deadline, and the first failure exits with code 1. Child
  * processes are always cleaned up.
  */
 
@@ -20,7 +20,8 @@ Starts an encrypted cluster on loopback, in which a gateway balances requests
 between four HTTP backends. The key rotates, one backend freezes and one is
 killed. Then a canary is deployed and breaks: networkdb doctor names it, and
 networkdb set rolls it back. Each step shows who answered, and how many requests
-failed. They are GETs, which the gateway may retry on another backend.
+failed. They are GETs, which the gateway may retry on another backend. Last, all
+members are killed right after confirmed writes, and find them in their files.
 
   --json   print only the results, as one line of JSON
   --help   show this help

@@ -29,7 +29,9 @@ const AUDIT_LIMIT_MS = 2_000;
 
 /** Starts the member in a process; port 0 is any free one. */
 export async function start(scene: Scene, member: MemberProcess, port: number): Promise<void> {
-  const bound = await member.ask('start', { name: member.name, port, key: scene.key });
+  const { name } = member;
+  const file = scene.orchestra.fileOf(name);
+  const bound = await member.ask('start', { name, port, key: scene.key, file });
   member.port = bound.port;
   member.state = 'running';
 }

@@ -12,6 +12,7 @@ import {
 } from './checks.ts';
 import { DATASET_MIN_ENTRIES } from './dataset.ts';
 import { breakCanary, CANARY, STABLE, usersAreSplit } from './incident.ts';
+import { cutPower } from './power-cut.ts';
 import { SERVICE } from './processes/messages.ts';
 import { USERS } from './request-load.ts';
 import { allAnswer, backendsOf, GATEWAY, listsBackends, startRequests } from './requests.ts';
@@ -67,7 +68,8 @@ export const STAGES: readonly Stage[] = [
     countsAs: 'broken',
     run: (scene) => breakCanary(scene, VICTIM),
   },
-  { title: 'shut down the remaining members', run: closeAll },
+  { title: 'confirm writes, kill all members at once, and start them again', run: cutPower },
+  { title: 'shut down the members', run: closeAll },
 ];
 
 async function form(scene: Scene): Promise<string> {
@@ -353,7 +355,7 @@ async function leaveOne(scene: Scene): Promise<void> {
 async function closeAll(scene: Scene): Promise<string> {
   const { orchestra, expectations } = scene;
   const closed = Promise.all(orchestra.live().map((member) => close(member)));
-  await expectations.within('the other processes exit on their own', 60_000, closed);
+  await expectations.within('the processes exit on their own', 60_000, closed);
   return 'every process exited cleanly';
 }
 

@@ -51,6 +51,9 @@ export interface Written {
   readonly digest: string | null;
 }
 
+/** The id of a payment, and its amount in cents. */
+export type Payment = readonly [id: string, cents: number];
+
 /** An entry as a member sees it, its value as a digest. */
 export interface SeenEntry {
   readonly key: string;
@@ -104,7 +107,12 @@ export interface Snapshot {
 export interface Calls {
   /** Binds the sockets on loopback; the member is alone until it joins. */
   start: {
-    input: { readonly name: string; readonly port: number; readonly key: Uint8Array };
+    input: {
+      readonly name: string;
+      readonly port: number;
+      readonly key: Uint8Array;
+      readonly file: string;
+    };
     reply: { readonly port: number };
   };
   /** Joins the cluster. */
@@ -131,6 +139,9 @@ export interface Calls {
     input: { readonly step: 'add' | 'use' | 'remove'; readonly key: Uint8Array };
     reply: null;
   };
+  /** Makes payments, and replies as soon as the last is confirmed. */
+  pay: { input: { readonly count: number }; reply: readonly Payment[] };
+  payments: { input: null; reply: readonly Payment[] };
   snapshot: { input: null; reply: Snapshot };
   dump: { input: null; reply: Dump };
   /** Leaves the cluster. The process keeps running until `close`. */

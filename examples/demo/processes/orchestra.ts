@@ -1,3 +1,7 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
 import type { Child, Exit } from '../../../testkit/child.ts';
 import { ExpectationFailed } from '../expectations.ts';
 import { RequestLoad } from '../request-load.ts';
@@ -29,6 +33,7 @@ export class Orchestra {
   readonly #commands: Child[] = [];
   readonly #members = new Map<string, MemberProcess>();
   readonly #retired = new Set<MemberProcess>();
+  readonly #folder = mkdtempSync(join(tmpdir(), 'networkdb-demo-'));
   #reject: (reason: ExpectationFailed) => void = () => {};
 
   constructor() {
@@ -57,6 +62,11 @@ export class Orchestra {
     });
     this.#members.set(name, member);
     return member;
+  }
+
+  /** The tables file of a member. A later process with that name gets the same. */
+  fileOf(name: string): string {
+    return join(this.#folder, `${name}.tables`);
   }
 
   /** Starts `networkdb` with these words. */
@@ -129,7 +139,7 @@ export class Orchestra {
     return first;
   }
 
-  /** Stops the client, and kills all remaining processes. */
+  /** Stops the client, kills all remaining processes, and removes their files. */
   killAll(): void {
     this.client.stop();
     for (const command of this.#commands) command.kill();
@@ -137,6 +147,7 @@ export class Orchestra {
       if (member.isAlive) member.state = 'ended';
       member.kill();
     }
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
   #onExit(member: MemberProcess, exit: Exit): void {

@@ -10,6 +10,7 @@ export function summarize(figures: Figures): string[] {
     '',
     `✓ ${total('sent')} GET requests sent through the gateway: ${total('failed')} failed`,
     `✓ ${compared} entries compared with what was written: ${lost} lost, ${ghosts} unexpected`,
+    `✓ ${figures.confirmedBeforeKill} confirmed writes outlasted the kill of all members`,
     `✓ all ${expectations} checks passed in ${seconds(times.totalMs ?? 0)}`,
   ];
 }
