@@ -7,6 +7,7 @@ import {
   StateError,
   TimeoutError,
   tolerateFields,
+  Waiters,
   waitFields,
 } from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
@@ -46,7 +47,9 @@ import {
 } from '../memberlist/index.ts';
 import type { JoinTarget } from './join/join-targets.ts';
 import { createJoin } from './join/join.ts';
+import type { SavedKeys } from './keys/key-file.ts';
 import { openKeyFile } from './keys/key-file.ts';
+import { shownKeyPath } from './keys/key-path.ts';
 import { RingKeys } from './keys/keyring-api.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
@@ -58,6 +61,13 @@ import { confirmSaving } from './queries/confirm-saving.ts';
 import { addedKeys, askWitnesses, keyStatus } from './queries/key-status.ts';
 import type { MemberlistStats } from './stats.ts';
 import { collectStats } from './stats.ts';
+
+/** How a start deals with a key file whose disk hangs. */
+interface Opening {
+  readonly signal?: AbortSignal | undefined;
+  /** Gets the words for the file that the start waits for, and then null. */
+  readonly onFile?: ((file: string | null) => void) | undefined;
+}
 
 /**
  * A cluster member. It tracks which nodes are alive and carries application data.
@@ -130,11 +140,18 @@ export class Memberlist implements AsyncDisposable {
     given: MemberlistConfig,
     ports: Ports,
     delegates: MemberlistDelegates,
+    { signal, onFile }: Opening = {},
   ): Promise<Memberlist> {
     const config = confined(withSelectedAddress(given, ports.transport), ports.transport);
     const { keyFile } = config.encryption;
-    const saved =
-      keyFile === null ? null : await openKeyFile(keyFile, { config, delegates, ports });
+    let saved: SavedKeys | null = null;
+    if (keyFile !== null) {
+      onFile?.(`the key file ${shownKeyPath(keyFile)}`);
+      // A read cannot be cancelled. But it changes nothing, so the start need not wait for one that hangs.
+      const reading = openKeyFile(keyFile, { config, delegates, ports });
+      saved = await new Waiters(ports.clock).track('the key file', reading, { signal });
+      onFile?.(null);
+    }
     const parts = new MemberComponents(config, ports, delegates, saved);
     const memberlist = new Memberlist(parts);
     ports.clock.onCrash?.((death) => memberlist.internals.abandon(death));

@@ -31,7 +31,7 @@ export async function changeEntry(
     throw new Failure(EXIT.problem, `${registryText(table)}\n${REGISTRY_ADVICE}`);
   // The member still gets a delete of a key that nobody holds, since it knows if the table is of the wrong kind.
   const due = value === null && old === null ? change : beating(change, held);
-  let isOvertaken = false;
+  let [isOvertaken, isAbsent] = [false, false];
   const { made: expiresAt, spread } = await actor.commit(async (write, isRepeat) => {
     let rest = due;
     if (isRepeat) {
@@ -55,12 +55,14 @@ export async function changeEntry(
         `by the clock of ${actor.member.name}, the entry has expired already`,
       );
     }
-    if (old === null && done === 'same' && value === null) {
-      const text = `there is no key ${JSON.stringify(key)} in the table ${JSON.stringify(table)}`;
-      throw new Failure(EXIT.problem, text);
-    }
+    isAbsent = old === null && done === 'same' && value === null;
     return deadline;
   });
+  // An earlier delete may not have been saved, so this is true only after the commit.
+  if (isAbsent) {
+    const text = `there is no key ${JSON.stringify(key)} in the table ${JSON.stringify(table)}`;
+    throw new Failure(EXIT.problem, text);
+  }
   const shown = (one: unknown): string => (one === null ? '(none)' : valueShown(one));
   await printResult(
     context,

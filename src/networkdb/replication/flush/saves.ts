@@ -40,6 +40,7 @@ type Context = Uses<
   | 'nodes'
   | 'replica'
   | 'store'
+  | 'warn'
 >;
 
 interface Parts {
@@ -53,6 +54,8 @@ export interface SaveTask {
   readonly network: string;
   readonly tables: readonly string[] | undefined;
   readonly durable: true | undefined;
+  /** Whether it covers all lasting entries that are stored here. An operator may repeat a change that another member made. */
+  readonly coversAll: boolean;
   /** Whether the caller has chosen to go on without a member. Unless it asks for `durable`, that includes the file. */
   readonly isSkipped: (name: string) => boolean;
   /** Called when `Saving.outcome` may have changed. */
@@ -88,6 +91,7 @@ export class Saves {
   /** Covers the lasting writes that this node has made so far. */
   create(task: SaveTask): Saving {
     const writes = this.#writes.of(task.network, task.tables);
+    if (task.coversAll) writes.push({ number: this.#parts.state.store.putCount, saved: null });
     return new Saving(this.#parts, task, writes, this.#experience);
   }
 }
@@ -144,6 +148,15 @@ export class Saving {
   get reason(): string {
     const open = this.#candidates().filter((name) => this.#answers.get(name) !== 'failed');
     return [`no confirmation from the file of ${listed(open)}`, ...this.#failures()].join('; ');
+  }
+
+  /** Call this when the flush resolves. It warns if the writes would be in a file but for these failed members. */
+  resolved(failed: readonly string[]): void {
+    const { attachments, warn } = this.#parts.state;
+    const { network } = this.#task;
+    if (failed.length === 0 || this.#upTo === 0 || this.#saying('saved').length > 0) return;
+    const savers = failed.filter((it) => attachments.peer(it, network)?.file !== undefined);
+    if (savers.length > 0) warn.tablesFileOutOfReach(network, savers);
   }
 
   /** Call this once the flush has put its writes on the links. */

@@ -74,6 +74,16 @@ export class Sharing {
     return this.#lastMembers?.every((names) => names.every((it) => it === localName)) ?? false;
   }
 
+  /** Why the holder does not save this node's entries. A member is asked to, and declines only at a limit. */
+  get reason(): string {
+    const { nodes, replica } = this.#state;
+    const holder = replica.lockHolder;
+    if (holder === null) return 'its lock does not name it, as happens on a full volume';
+    if (!nodes.isActive(holder) || !runsRelease3(this.#state, holder) || this.#isHeldByLeaver)
+      return "is not a member of this node's networks";
+    return `that member, ${holder}, has not taken this node's networks (its limits.maxEntries and limits.maxBytes must have room for all services of the file)`;
+  }
+
   /** The networks whose latest changes the holder may not have saved. */
   get unsaved(): string[] {
     return [...this.#unsaved.keys()];

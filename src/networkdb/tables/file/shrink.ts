@@ -1,6 +1,6 @@
 import type { EditedFile } from '../../../runtime/index.ts';
+import { SPARE_MARK } from './damaged-lines.ts';
 import { LineBuffer } from './long-lines.ts';
-import { SPARE_MARK } from './tables-file-text.ts';
 
 /*
  * Removes lines from a file without using any free space, for a volume that is full. The lines that stay move towards
@@ -12,7 +12,7 @@ import { SPARE_MARK } from './tables-file-text.ts';
  *   cut        A B C
  *
  * A move never touches its own source, so every line that stays is whole somewhere at every moment. Readers of the
- * file must accept a line twice. Each move ends with `##`, which turns the rest of the line that it cut into a comment.
+ * file must accept a line twice. Each move ends with a mark, which turns the rest of the line that it cut into a comment.
  *
  * A file system that copies on write, such as ZFS or Btrfs, needs free space even for these moves.
  */
@@ -137,7 +137,7 @@ function plan(kept: readonly Span[]): { moves: readonly Move[]; size: number } {
   return { moves, size };
 }
 
-/** Turns lines into comments by writing `##` over the start of each. All other bytes are written back as they were. */
+/** Turns lines into comments by writing the mark over the start of each. All other bytes are written back as they were. */
 async function strike(
   file: EditedFile,
   lines: readonly Span[],
@@ -147,8 +147,11 @@ async function strike(
   for (let next = 0; next < lines.length;) {
     const at = (lines[next] as Span).start;
     const length = await file.read(at, buffer);
-    for (; (lines[next]?.start ?? Infinity) < at + PIECE_BYTES; next += 1)
-      buffer.set(MARK, (lines[next] as Span).start - at);
+    for (; (lines[next]?.start ?? Infinity) < at + PIECE_BYTES; next += 1) {
+      const { start, end } = lines[next] as Span;
+      // A line that was cut short may have no room for all of it.
+      buffer.set(MARK.subarray(0, Math.max(2, end - start - 1)), start - at);
+    }
     await confirm();
     await file.write(at, buffer.subarray(0, length));
   }

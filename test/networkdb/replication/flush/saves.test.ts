@@ -269,3 +269,19 @@ test("a flush that skips suspects waits for a suspect's file only if it is durab
     await assert.rejects(writer.network.flush({ ...options, durable: true }), /file of n2/);
   });
 });
+
+test('a flush warns if it goes without a disk because the only member with a file has failed', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    const [{ network, settings, warnings }, saver] = await startAll(world, [null, disk()]);
+    saver.node.crash();
+    await world.sleep(20_000);
+    await network.flush();
+    assert.doesNotMatch(warnings.join(), /WARN_TABLES_FILE/);
+    settings.set('vat', '19');
+    await assert.rejects(network.flush({ durable: true }), { code: 'ERR_FILE' });
+    const { failed, saved } = await network.flush();
+    await world.sleep(1);
+    assert.deepEqual([failed, saved], [['n2'], []]);
+    assert.match(warnings.join(), /WARN_TABLES_FILE: .* in no tables file.*\(n2\)/);
+  });
+});

@@ -27,8 +27,9 @@ const FILE = Buffer.from(
     entryOf('i', 'on'),
     entryOf('cut', 'on').slice(0, 12),
     '\n##cut\nnetworkdb-tables 2\n',
-    `##${entryOf('struck', 'on').slice(2)}`,
-    entryOf('j', 'on'),
+    `##spare${entryOf('struck', 'on').slice(7)}`,
+    `##${entryOf('j', 'struck by 2.0').slice(2)}`,
+    entryOf('j', 'on', 2),
     `#forgot ${lineWith('gone')}`,
     `#old ${lineWith('n', true)}`,
     `#seen ${lineWith('n', 't', 5, [1, 20])}`,
@@ -89,12 +90,23 @@ test('no run of zeros passes for a comment, a cut or a delete', () => {
 test('a line that is overwritten with blanks, or with the start of a comment, is damage', () => {
   const text = FILE.toString('latin1');
   for (const { 0: line, index } of text.matchAll(/^(#\w+ )?[\da-f]{8} .*\]$/gm))
-    for (const start of ['# ', '#'.padEnd(12), ' '.repeat(line.length)]) {
+    for (const start of ['# ', '##', '####', '#'.padEnd(12), ' '.repeat(line.length)]) {
+      // Release 2.0 strikes out serial numbers in this way. Without them, a file only proves fewer deletes.
+      if (start === '##' && line.startsWith('#seen')) continue;
       const damaged = Buffer.from(FILE);
       damaged.write(start, index);
       check(damaged, `"${start}" at ${index}`);
     }
   assert.equal(roleOf(`${' '.repeat(40)}\n`).kind, 'unreadable');
+});
+
+test('a flipped bit in the last line feed loses nothing', () => {
+  for (let bit = 0; bit < 8; bit += 1) {
+    const damaged = Buffer.from(FILE);
+    damaged.writeUint8(0x0a ^ (1 << bit), FILE.length - 1);
+    const { facts, provesDeletes } = read(damaged);
+    assert.deepEqual([WHOLE.facts.filter((it) => !facts.includes(it)), provesDeletes], [[], true]);
+  }
 });
 
 test('shrinking a file in place keeps the damage that looks like a comment', () => {

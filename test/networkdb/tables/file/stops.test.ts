@@ -73,6 +73,22 @@ test('a start beside a disk that hangs rejects at its timeout, or after half a m
   }
 });
 
+test('a start whose key file does not answer rejects at its timeout, and names the file', async () => {
+  await simulate({ nodes: 0 }, async (world) => {
+    let error = { code: '', message: '' };
+    world.start('api', async ({ host, runtime }) => {
+      const files = { ...runtime.files, read: () => undefined };
+      const options = { bindAddress: host, encryption: { keyFile: '/keys' }, timeoutMs: 5_000 };
+      await joinCluster('shop', { ...options, runtime: { ...runtime, files } }).catch(
+        (it: unknown) => (error = it as typeof error),
+      );
+    });
+    await world.sleep(5_100);
+    assert.equal(error.code, 'ERR_TIMEOUT');
+    assert.match(error.message, /opening the key file \/keys/);
+  });
+});
+
 test('a stop ends although the peers file is on the disk that hangs', async () => {
   await simulate({ nodes: 0, config: { rejoin: { peersFile: '/data/peers' } } }, async (world) => {
     const disk = new FaultyDisk();
