@@ -5,6 +5,7 @@ import { Ajv } from 'ajv';
 import { joinCluster, json, NetworkDB, type TableCodec } from 'networkdb';
 import { etcd } from 'networkdb/etcd';
 import { Memberlist } from 'networkdb/memberlist';
+import type { Registry } from 'networkdb/registry';
 import * as yup from 'yup';
 
 const { env } = process;
@@ -26,6 +27,10 @@ await NetworkDB.create({ logger: { log() {}, warn: (text) => text.trim(), error(
 await NetworkDB.create({ logger: { debug() {}, info() {}, warn: ({ code }) => code, error() {} } });
 // @ts-expect-error -- a misspelt option is still refused
 await joinCluster('shop', { tables: { flie: env.TABLES } });
+
+// These settings include the DOM's `RequestInit`, which has no dispatcher.
+declare const orders: Registry<{ url: string }>;
+await orders.fetch('/', { dispatcher: { dispatch: () => true } });
 
 export const codecs: TableCodec<{ on: boolean }>[] = [
   json(new Ajv().compile<{ on: boolean }>({})),
