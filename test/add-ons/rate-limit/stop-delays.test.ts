@@ -21,19 +21,22 @@ async function busyFormer(world: World, keys: number): Promise<SimNode> {
   return former;
 }
 
-test('a successor gets all counts, whether the stop begins before its question arrives or during the answer', async () => {
-  for (const waitMs of [0, 100]) {
-    await simulate({ nodes: 1, network: { latencyMs: 10 } }, async (world) => {
-      const former = await busyFormer(world, 9_000);
-      const successor = await open(await world.spawn());
-      if (waitMs > 0) await world.sleep(waitMs);
-      await former.db.stop();
-      await world.sleep(100);
-      for (const key of [0, 4_500, 8_999])
-        assert.equal(successor.consume(`customer-${key}@example.com`, 1).isAllowed, false);
-    });
-  }
-});
+slow(
+  'a successor gets all counts, whether the stop begins before its question arrives or during the answer',
+  async () => {
+    for (const waitMs of [0, 100]) {
+      await simulate({ nodes: 1, network: { latencyMs: 10 } }, async (world) => {
+        const former = await busyFormer(world, 9_000);
+        const successor = await open(await world.spawn());
+        if (waitMs > 0) await world.sleep(waitMs);
+        await former.db.stop();
+        await world.sleep(100);
+        for (const key of [0, 4_500, 8_999])
+          assert.equal(successor.consume(`customer-${key}@example.com`, 1).isAllowed, false);
+      });
+    }
+  },
+);
 
 test('a member without a limiter delays a stop by a round trip, and no loss is reported', async () => {
   for (const ageMs of [0, 2_500]) {

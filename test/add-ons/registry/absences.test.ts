@@ -18,7 +18,7 @@ test('a cut-off reader that leaves the network drops the instances that it has k
     assert.deepEqual(listed(gateway), []);
   }));
 
-test('the only instance gets calls however long it is silent, until another has replaced it', () =>
+slow('the only instance gets calls however long it is silent, until another has replaced it', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     world.partition([[backend.node]]);
     await world.sleep(80_000);
@@ -29,7 +29,8 @@ test('the only instance gets calls however long it is silent, until another has 
     await world.sleep(60_000);
     await gateway.orders.withdraw();
     await assert.rejects(called(gateway.orders), { code: 'ERR_TIMEOUT' });
-  }));
+  }),
+);
 
 test('a reader that begins to fail open finds the closed port of an instance that was silent', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {

@@ -78,19 +78,22 @@ test('silence counts only while some instance answers, and a closed port always 
     assert.deepEqual(lists, ['n3,n4', 'n4', 'n3', 'n3,n4', 'n4', 'n3', '']);
   }));
 
-test('a vanished instance is forgotten after a minute beside one that answers, unless it has returned', () =>
-  withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend, backends }) => {
-    const open = openly(gateway);
-    backend.node.pause(15_000);
-    await world.sleep(80_000);
-    assert.deepEqual(listed(open), ['n3', 'n4']);
-    world.partition([[backend.node]]);
-    // After its pause, it gets a second chance before it counts as failed.
-    await world.until(() => !gateway.network.peers().includes('n3'));
-    await world.sleep(61_000);
-    await backends[1]!.orders.withdraw();
-    assert.deepEqual(listed(open), []);
-  }));
+slow(
+  'a vanished instance is forgotten after a minute beside one that answers, unless it has returned',
+  () =>
+    withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend, backends }) => {
+      const open = openly(gateway);
+      backend.node.pause(15_000);
+      await world.sleep(80_000);
+      assert.deepEqual(listed(open), ['n3', 'n4']);
+      world.partition([[backend.node]]);
+      // After its pause, it gets a second chance before it counts as failed.
+      await world.until(() => !gateway.network.peers().includes('n3'));
+      await world.sleep(61_000);
+      await backends[1]!.orders.withdraw();
+      assert.deepEqual(listed(open), []);
+    }),
+);
 
 test('a failed check starts no flush, but a stop after it waits for the readers', (t) =>
   withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {

@@ -151,7 +151,7 @@ for (const cutMs of [11_000, 67_000]) {
   );
 }
 
-test('a reader that returns drops the instances that have gone meanwhile, and only those', () =>
+slow('a reader that returns drops the instances that have gone meanwhile, and only those', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateway, backends }) => {
     const lists = listsOf(gateway);
     world.partition([[gateway.node]]);
@@ -164,16 +164,18 @@ test('a reader that returns drops the instances that have gone meanwhile, and on
     await world.sleep(2_000);
     assert.equal(lists.at(-1), 'n6');
     assert.ok(lists.every((list) => list.endsWith('n6')));
-  }));
+  }),
+);
 
-test('each side of a partition lists its own instances', () =>
+slow('each side of a partition lists its own instances', () =>
   withFleet({ gateways: 2, backends: 4 }, async ({ world, gateways, backends }) => {
     world.partition([[gateways[0]!.node, backends[0]!.node]]);
     await world.sleep(30_000);
     assert.deepEqual(gateways.map(listed), [['n3'], ['n4', 'n5', 'n6']]);
     world.heal();
     await world.until(() => gateways.every((it) => listed(it).length === 4));
-  }));
+  }),
+);
 
 test('a reader without UDP drops a frozen backend', () =>
   withFleet({ gateways: 1, backends: 2 }, async ({ world, gateway, backend }) => {
@@ -182,13 +184,14 @@ test('a reader without UDP drops a frozen backend', () =>
     await world.until(() => listed(gateway).join() === 'n3', { withinMs: 10_000 });
   }));
 
-test('a reader that stalls keeps its list', () =>
+slow('a reader that stalls keeps its list', () =>
   withFleet({ gateways: 2, backends: 3 }, async ({ world, gateway }) => {
     const lists = listsOf(gateway);
     gateway.node.pause(60_000);
     await world.sleep(90_000);
     assert.deepEqual(lists, ['n3,n4,n5']);
-  }));
+  }),
+);
 
 test('a backend that restarts under its name is listed with its new value only', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {

@@ -9,6 +9,7 @@ import ts from 'typescript';
 import type { Registry } from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { Service } from './service-of.ts';
 import { answering, shareOf, withService } from './service-of.ts';
 
@@ -43,35 +44,40 @@ test('the recipe for zones keeps calls in the zone until that is down', () =>
     assert.deepEqual(answering(await repeat(8, 0, () => orders.fetch('/'))), [0, 1]);
   }));
 
-test('the recipe for a canary gives it its share, fails no GET when it breaks, and rolls back', () =>
-  withService(4, async (service) => {
-    const { backend, repeat, serve, tries } = service;
-    const getCart = recipe(service, 'Send a share of the users to a canary', 'getCart') as Get;
-    const visit = () => repeat(500, 20, (n) => getCart(`user ${n}`));
-    const commands = PAGE.matchAll(/^npx networkdb set shop (\w+) (\w+) '(.*)'$/gm);
-    const runCommand = async (): Promise<void> => {
-      const [, table, key, value] = commands.next().value as string[];
-      backend.network.table(table!, json(), { lifetime: 'network' }).set(key!, JSON.parse(value!));
-      await backend.network.flush();
-    };
-    const canaryShare = async (): Promise<number> => shareOf(await visit(), ({ at }) => at === 0);
+slow(
+  'the recipe for a canary gives it its share, fails no GET when it breaks, and rolls back',
+  () =>
+    withService(4, async (service) => {
+      const { backend, repeat, serve, tries } = service;
+      const getCart = recipe(service, 'Send a share of the users to a canary', 'getCart') as Get;
+      const visit = () => repeat(500, 20, (n) => getCart(`user ${n}`));
+      const commands = PAGE.matchAll(/^npx networkdb set shop (\w+) (\w+) '(.*)'$/gm);
+      const runCommand = async (): Promise<void> => {
+        const [, table, key, value] = commands.next().value as string[];
+        backend.network
+          .table(table!, json(), { lifetime: 'network' })
+          .set(key!, JSON.parse(value!));
+        await backend.network.flush();
+      };
+      const canaryShare = async (): Promise<number> => shareOf(await visit(), ({ at }) => at === 0);
 
-    assert.equal(await canaryShare(), 0.25);
-    await runCommand();
-    const share = await canaryShare();
-    assert.ok(Math.abs(share - 0.1) < 0.04, `${share}`);
-    serve((at) => [5, at === 0 ? 503 : 200]);
-    assert.deepEqual(answering(await visit()), [1, 2, 3]);
-    serve(() => [5]);
-    await visit();
-    assert.equal(await canaryShare(), share);
+      assert.equal(await canaryShare(), 0.25);
+      await runCommand();
+      const share = await canaryShare();
+      assert.ok(Math.abs(share - 0.1) < 0.04, `${share}`);
+      serve((at) => [5, at === 0 ? 503 : 200]);
+      assert.deepEqual(answering(await visit()), [1, 2, 3]);
+      serve(() => [5]);
+      await visit();
+      assert.equal(await canaryShare(), share);
 
-    await runCommand();
-    serve(() => [5, 503]);
-    tries.length = 0;
-    await visit();
-    assert.ok(!tries.includes(0));
-  }));
+      await runCommand();
+      serve(() => [5, 503]);
+      tries.length = 0;
+      await visit();
+      assert.ok(!tries.includes(0));
+    }),
+);
 
 test('the recipe for a canary survives visitors without an id, and a setting of another shape', () =>
   withService(4, async (service) => {

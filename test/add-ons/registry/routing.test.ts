@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { RoutingOptions } from '../../../src/add-ons/registry/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { Answer, Backend, Service } from './service-of.ts';
 import { answering, queues, shareOf, withService } from './service-of.ts';
 
@@ -84,7 +85,7 @@ test('preferred instances keep their calls although they are slower, busy, or fa
     assert.deepEqual(answering(await send(service, 400, 10, { prefer: inA })), [0, 1]);
   }));
 
-test('a preferred zone that hangs or is overloaded spills over, and gets its calls back', () =>
+slow('a preferred zone that hangs or is overloaded spills over, and gets its calls back', () =>
   withService(4, async (service) => {
     const { repeat, serve, stock, timeout, world } = service;
     const queue = queues(service);
@@ -100,7 +101,8 @@ test('a preferred zone that hangs or is overloaded spills over, and gets its cal
       await send(service, 200, 0, { prefer: inA });
       assert.deepEqual(answering(await send(service, 20, 0, { prefer: inA })), [0, 1]);
     }
-  }));
+  }),
+);
 
 test('failing checks move calls out of a preferred majority, unless the others fail theirs too', () =>
   withService(5, async (service) => {

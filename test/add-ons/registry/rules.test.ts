@@ -119,7 +119,7 @@ slow('retries of requests that fail anywhere do not keep a recovered instance ej
   }),
 );
 
-test('a GET gets past two instances that had frozen before it came', async () => {
+slow('a GET gets past two instances that had frozen before it came', async () => {
   const counts: number[] = [];
   // The second gets no try if its probe fails together with that of the first.
   for (const startMs of [0, 1_000, 2_000]) {

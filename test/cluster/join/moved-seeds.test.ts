@@ -38,7 +38,7 @@ async function reload(world: World, options: JoinClusterOptions): Promise<Replic
 }
 
 for (const seed of [SEED, 'members:7946']) {
-  test(`the seed ${seed} leads to a member that a reload has moved`, async () => {
+  slow(`the seed ${seed} leads to a member that a reload has moved`, async () => {
     await simulate({}, async (world) => {
       world.names.set('members', [hostOf(1)]);
       await reload(world, { seeds: [seed] });
@@ -52,7 +52,7 @@ for (const seed of [SEED, 'members:7946']) {
   });
 }
 
-test('members that have started while a moved one was cut off find it afterwards', async () => {
+slow('members that have started while a moved one was cut off find it afterwards', async () => {
   await simulate({}, async (world) => {
     const seeds = [1, 2, 3].map((at) => `${hostOf(at)}:7946`);
     // It has no seeds, so only the others can end the split.
@@ -102,17 +102,20 @@ for (const [pauseMs, hasCopy] of [
   [30_000, true],
   [200_000, false],
 ] as const) {
-  test(`a moved member that is paused for ${pauseMs / 1_000} s holds a start up for at most two minutes`, async () => {
-    await simulate({}, async (world) => {
-      const moved = await reload(world, { seeds: [SEED] });
-      moved.process.pause(pauseMs);
-      const added = await startService(world, 2, { seeds: [SEED] });
-      await added.network.ready({ timeoutMs: 125_000 });
-      assert.equal(added.settings.has('vat'), hasCopy);
-      assert.match(added.warnings.join(), /WARN_JOINING .* port 7951 .* has not answered/);
-      assert.equal(readyAlone(added).length, hasCopy ? 0 : 1);
-    });
-  });
+  slow(
+    `a moved member that is paused for ${pauseMs / 1_000} s holds a start up for at most two minutes`,
+    async () => {
+      await simulate({}, async (world) => {
+        const moved = await reload(world, { seeds: [SEED] });
+        moved.process.pause(pauseMs);
+        const added = await startService(world, 2, { seeds: [SEED] });
+        await added.network.ready({ timeoutMs: 125_000 });
+        assert.equal(added.settings.has('vat'), hasCopy);
+        assert.match(added.warnings.join(), /WARN_JOINING .* port 7951 .* has not answered/);
+        assert.equal(readyAlone(added).length, hasCopy ? 0 : 1);
+      });
+    },
+  );
 }
 
 slow(

@@ -6,6 +6,7 @@ import type { NetworkDB, NetworkDBOptions } from '../../../src/index.ts';
 import { json } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const [OWN, SEED, OTHER] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 const keyed = (digits: string): NetworkDBOptions => ({ encryption: { keys: [digits.repeat(32)] } });
@@ -134,13 +135,16 @@ test('a node that waits for long asks its seeds less often, but every second bef
     assert.equal(network.standing, 'ready');
   }));
 
-test('a node that follows a source and knows nobody keeps asking, also without the periodic check', () =>
-  play(async (db, world) => {
-    await db.join(every(3_600_000, () => Promise.resolve([SEED])));
-    await world.sleep(600_000);
-    const retries = await retriesWithin(600_000, db, world);
-    assert.ok(retries >= 20 && retries <= 27, `${retries} retries`);
-    await world.spawn({ join: false, host: SEED });
-    await db.waitForMembers(2, { timeoutMs: 31_000 });
-    assert.equal(await retriesWithin(600_000, db, world), 0);
-  }, false));
+slow(
+  'a node that follows a source and knows nobody keeps asking, also without the periodic check',
+  () =>
+    play(async (db, world) => {
+      await db.join(every(3_600_000, () => Promise.resolve([SEED])));
+      await world.sleep(600_000);
+      const retries = await retriesWithin(600_000, db, world);
+      assert.ok(retries >= 20 && retries <= 27, `${retries} retries`);
+      await world.spawn({ join: false, host: SEED });
+      await db.waitForMembers(2, { timeoutMs: 31_000 });
+      assert.equal(await retriesWithin(600_000, db, world), 0);
+    }, false),
+);

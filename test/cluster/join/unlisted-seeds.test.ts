@@ -34,7 +34,7 @@ async function untilAllList(world: World, { pods }: Service, withinMs: number): 
   await world.until(() => pods.every(({ db }) => db.member('lone') !== undefined), { withinMs });
 }
 
-test('nobody dials the host of a member that has just left, although DNS lists it', async () => {
+slow('nobody dials the host of a member that has just left, although DNS lists it', async () => {
   await afterStop(async (world, service, host) => {
     const dials = countDials(service, host);
     await world.sleep(28_000);
@@ -42,7 +42,7 @@ test('nobody dials the host of a member that has just left, although DNS lists i
   });
 });
 
-test('a joiner that has found its cluster does not dial every port of an empty host', async () => {
+slow('a joiner that has found its cluster does not dial every port of an empty host', async () => {
   await afterStop(async (_world, service, host) => {
     const dials = countDials(service, host);
     await service.start(true, 0);

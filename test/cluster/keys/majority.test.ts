@@ -71,17 +71,20 @@ test('a short timeout on the smaller side names the lack of a majority', async (
   });
 });
 
-test('a member that joins just before a partition makes no witnesses of the newcomers after it', async () => {
-  await simulate({ nodes: 4, config }, async (world) => {
-    await world.sleep(10_000);
-    await world.spawn();
-    await world.sleep(100);
-    const side = [world.node('n1'), world.node('n2')];
-    for (let count = 0; count < 4; count += 1) await spawnBeside(world, side);
-    await world.sleep(NOTICED_MS);
-    await assert.rejects(revoke(world.node('n1')), BLOCKED);
-  });
-});
+slow(
+  'a member that joins just before a partition makes no witnesses of the newcomers after it',
+  async () => {
+    await simulate({ nodes: 4, config }, async (world) => {
+      await world.sleep(10_000);
+      await world.spawn();
+      await world.sleep(100);
+      const side = [world.node('n1'), world.node('n2')];
+      for (let count = 0; count < 4; count += 1) await spawnBeside(world, side);
+      await world.sleep(NOTICED_MS);
+      await assert.rejects(revoke(world.node('n1')), BLOCKED);
+    });
+  },
+);
 
 slow('members that a scale-up has just added do not count as replacements', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
@@ -304,16 +307,19 @@ test('no rotation brings a revoked key back', async () => {
   });
 });
 
-test('a member that fails just as its side rejoins the larger one blocks no revocation', async () => {
-  await simulate({ nodes: 4, config }, async (world) => {
-    const caller = world.node('n1');
-    await cutOff(world, 'n1', 'n2');
-    await world.sleep(NOTICED_MS);
-    await cutOff(world, 'n2');
-    await world.until(() => caller.db.members().length === 3);
-    assert.deepEqual((await revoke(caller)).missing, ['n2']);
-  });
-});
+slow(
+  'a member that fails just as its side rejoins the larger one blocks no revocation',
+  async () => {
+    await simulate({ nodes: 4, config }, async (world) => {
+      const caller = world.node('n1');
+      await cutOff(world, 'n1', 'n2');
+      await world.sleep(NOTICED_MS);
+      await cutOff(world, 'n2');
+      await world.until(() => caller.db.members().length === 3);
+      assert.deepEqual((await revoke(caller)).missing, ['n2']);
+    });
+  },
+);
 
 slow(
   'a newcomer gives no half a majority for step 3 in the files, whoever notices the partition first',

@@ -114,13 +114,14 @@ slow('two Nest servers in one process share a pattern, also a long one, until on
   }),
 );
 
-test("a pattern's only Nest server gets the requests of several patterns in order", () =>
+slow("a pattern's only Nest server gets the requests of several patterns in order", () =>
   play(2, async ({ ask, listen, ran }) => {
     await listen(1, 'b', ['create', 'read']);
     const patterns = ['read', 'create', 'create', 'read', 'create'];
     await Promise.all(patterns.map((pattern) => ask(pattern)));
     assert.deepEqual(ran, patterns);
-  }));
+  }),
+);
 
 slow(
   'a frozen member holds the start of a Nest server for 5 s at most, and the close of a client for 2 s',

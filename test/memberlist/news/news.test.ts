@@ -93,7 +93,7 @@ class Service {
 
 for (const [declare, size] of [
   [test, 18],
-  [test, 32],
+  [slow, 32],
   [slow, smallOr(70, 200)],
 ] as const) {
   // @shows saving-3
@@ -127,7 +127,7 @@ for (const [declare, size] of [
   });
 }
 
-test('news reaches the members that its teller cannot reach', async () => {
+slow('news reaches the members that its teller cannot reach', async () => {
   await simulate({}, async (world) => {
     const service = await new Service(world).grow(20);
     const teller = service.take();
@@ -153,7 +153,7 @@ test('a member that misses news for 300 ms learns it as soon as by gossip, also 
   });
 });
 
-test('a lost packet of news is sent again within 50 ms', async () => {
+slow('a lost packet of news is sent again within 50 ms', async () => {
   await simulate({}, async (world) => {
     const service = await new Service(world).grow(12);
     const teller = service.take();
@@ -164,7 +164,7 @@ test('a lost packet of news is sent again within 50 ms', async () => {
   });
 });
 
-test('deputies finish for a teller that freezes when its news has reached only some', async () => {
+slow('deputies finish for a teller that freezes when its news has reached only some', async () => {
   for (const seed of seedsUpTo(4)) {
     await simulate({ seed }, async (world) => {
       const service = await new Service(world).grow(20);
@@ -214,7 +214,7 @@ test('a seed announces a joiner that freezes before it has told of itself', asyn
   });
 });
 
-test('all learn of a kill although the member that would tell it was killed too', async () => {
+slow('all learn of a kill although the member that would tell it was killed too', async () => {
   await simulate({}, async (world) => {
     const service = await new Service(world).grow(12);
     for (const { process } of [service.take(), service.take()]) process.crash();

@@ -7,7 +7,7 @@ import type { Network } from '../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { quickOr } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
 
 const AT_ONCE = { waitForSync: false } as const;
@@ -31,7 +31,7 @@ async function delaying<T>(world: World, reorderMs: number, step: () => T): Prom
 }
 
 // @shows lifetimes-8
-test('a late copy does not restore an entry whose owner has left and joined again', async () => {
+slow('a late copy does not restore an entry whose owner has left and joined again', async () => {
   await simulate({ nodes: 3, network: { latencyMs: 25 } }, async (world) => {
     const [first, ...readers] = await joinAll(world);
     await world.sleep(1_500);
@@ -73,61 +73,71 @@ test('a late leave does not remove what its owner wrote after joining again', as
 });
 
 // @shows lifetimes-8
-test('a late write does not list the instance of a stopped process when its name returns, whatever the clocks say', async () => {
-  // The successor starts after the write has arrived, or before.
-  for (const [restartMs, dateOffsetMs] of [
-    [3_000, 0],
-    [3_000, -60_000],
-    [0, 0],
-    [0, -60_000],
-  ] as const) {
-    await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
-      const [network, reader] = await joinAll(world);
-      await world.sleep(3_000);
-      await delaying(world, 4_000, () => registry(network!, 'orders', utf8()).register('former'));
-      await world.node('n1').db.stop();
-      await world.sleep(restartMs);
-      const lists: string[] = [];
-      registry(reader!, 'orders', utf8()).subscribe((list) => void lists.push(list.join()));
-      const { db } = await world.spawn({ name: 'n1', join: [world.node('n2')], dateOffsetMs });
-      const successor = await db.joinNetwork('prod');
-      await world.sleep(5_000);
-      registry(successor, 'orders', utf8()).register('successor');
-      await world.sleep(100);
-      assert.deepEqual(lists.filter(Boolean), ['successor']);
-    });
-  }
-});
-
-test("the first writes of a successor whose clock is behind arrive at once, although they are below its predecessor's end", async () => {
-  for (const refusesLinks of [false, true]) {
-    for (const ending of ['stop', 'leave and stop', 'crash']) {
-      await simulate({ nodes: 3, network: { latencyMs: 5 } }, async (world) => {
-        world.network.refusesLinks = refusesLinks;
-        for (const { db } of world.nodes) db.on('warning', () => undefined);
-        const [network, ...readers] = await joinAll(world);
-        tableOf(network!).set('old', 'v');
+slow(
+  'a late write does not list the instance of a stopped process when its name returns, whatever the clocks say',
+  async () => {
+    // The successor starts after the write has arrived, or before.
+    for (const [restartMs, dateOffsetMs] of [
+      [3_000, 0],
+      [3_000, -60_000],
+      [0, 0],
+      [0, -60_000],
+    ] as const) {
+      await simulate({ nodes: 2, network: { latencyMs: 10 } }, async (world) => {
+        const [network, reader] = await joinAll(world);
         await world.sleep(3_000);
-        const former = world.node('n1');
-        if (ending === 'leave and stop') network!.leave();
-        if (ending === 'crash') former.crash();
-        else await former.db.stop();
-        const { db } = await world.spawn({ name: 'n1', host: former.host, dateOffsetMs: -60_000 });
-        db.on('warning', () => undefined);
-        const successor = await db.joinNetwork('prod', AT_ONCE);
-        const keys: string[] = [];
-        for (let at = 0; at < 10; at += 1) {
-          keys.push(`k${at}`);
-          tableOf(successor).set(`k${at}`, 'v');
-          await world.sleep(10);
-        }
-        const haveAll = (): boolean =>
-          readers.every((reader) => keys.every((key) => tableOf(reader).has(key)));
-        await world.until(haveAll, { withinMs: refusesLinks ? 1_000 : 100 });
+        await delaying(world, 4_000, () => registry(network!, 'orders', utf8()).register('former'));
+        await world.node('n1').db.stop();
+        await world.sleep(restartMs);
+        const lists: string[] = [];
+        registry(reader!, 'orders', utf8()).subscribe((list) => void lists.push(list.join()));
+        const { db } = await world.spawn({ name: 'n1', join: [world.node('n2')], dateOffsetMs });
+        const successor = await db.joinNetwork('prod');
+        await world.sleep(5_000);
+        registry(successor, 'orders', utf8()).register('successor');
+        await world.sleep(100);
+        assert.deepEqual(lists.filter(Boolean), ['successor']);
       });
     }
-  }
-});
+  },
+);
+
+slow(
+  "the first writes of a successor whose clock is behind arrive at once, although they are below its predecessor's end",
+  async () => {
+    for (const refusesLinks of [false, true]) {
+      for (const ending of ['stop', 'leave and stop', 'crash']) {
+        await simulate({ nodes: 3, network: { latencyMs: 5 } }, async (world) => {
+          world.network.refusesLinks = refusesLinks;
+          for (const { db } of world.nodes) db.on('warning', () => undefined);
+          const [network, ...readers] = await joinAll(world);
+          tableOf(network!).set('old', 'v');
+          await world.sleep(3_000);
+          const former = world.node('n1');
+          if (ending === 'leave and stop') network!.leave();
+          if (ending === 'crash') former.crash();
+          else await former.db.stop();
+          const { db } = await world.spawn({
+            name: 'n1',
+            host: former.host,
+            dateOffsetMs: -60_000,
+          });
+          db.on('warning', () => undefined);
+          const successor = await db.joinNetwork('prod', AT_ONCE);
+          const keys: string[] = [];
+          for (let at = 0; at < 10; at += 1) {
+            keys.push(`k${at}`);
+            tableOf(successor).set(`k${at}`, 'v');
+            await world.sleep(10);
+          }
+          const haveAll = (): boolean =>
+            readers.every((reader) => keys.every((key) => tableOf(reader).has(key)));
+          await world.until(haveAll, { withinMs: refusesLinks ? 1_000 : 100 });
+        });
+      }
+    }
+  },
+);
 
 test("a leave counts although a predecessor's entry looks like a write after it", async () => {
   await simulate({ nodes: 2, network: { latencyMs: 5 } }, async (world) => {

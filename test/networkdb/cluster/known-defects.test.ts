@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Network } from '../../../src/index.ts';
 import { bytes, utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { quickOr } from '../../support/slow.ts';
+import { quickOr, slow } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
 
 /*
@@ -58,7 +58,7 @@ test('a member without TCP gets no value that exceeds a packet, so flushes time 
 });
 
 // @shows limit-12
-test('a member without TCP gets no repair whose request exceeds a packet', async () => {
+slow('a member without TCP gets no repair whose request exceeds a packet', async () => {
   for (const [count, expected] of [
     [30, 'new'],
     [400, 'old'],
@@ -81,39 +81,42 @@ test('a member without TCP gets no repair whose request exceeds a packet', async
   }
 });
 
-test('a flush that skips suspects waits for the periodic probes if the last message of a frozen member crosses it', async () => {
-  const options = {
-    nodes: 4,
-    network: { latencyMs: 5 },
-    config: { tables: { route: 'links' } },
-  } as const;
-  const save = (network: Network, key: string): Promise<unknown> => {
-    network.table('t', utf8()).set(key, 'v');
-    return network.flush({ suspects: 'skip' });
-  };
-  // The wait depends on when the next probe is due.
-  const longestMs = { plain: 0, crossed: 0 };
-  for (const [seed, kind] of [
-    [4, 'plain'],
-    [4, 'crossed'],
-    [7, 'crossed'],
-    [8, 'crossed'],
-  ] as const) {
-    await simulate({ ...options, seed }, async (world) => {
-      const [writer, frozen] = await joinAll(world);
-      await world.sleep(3_000);
-      await save(writer!, 'first');
-      await world.sleep(2_000);
-      if (kind === 'crossed') save(frozen!, 'last').catch(() => undefined);
-      await world.sleep(1);
-      world.node('n2').pause(60_000);
-      const startedAt = world.now;
-      await save(writer!, 'second');
-      longestMs[kind] = Math.max(longestMs[kind], world.now - startedAt);
-    });
-  }
-  assert.ok(longestMs.plain < 2_000 && longestMs.crossed > 2_000, JSON.stringify(longestMs));
-});
+slow(
+  'a flush that skips suspects waits for the periodic probes if the last message of a frozen member crosses it',
+  async () => {
+    const options = {
+      nodes: 4,
+      network: { latencyMs: 5 },
+      config: { tables: { route: 'links' } },
+    } as const;
+    const save = (network: Network, key: string): Promise<unknown> => {
+      network.table('t', utf8()).set(key, 'v');
+      return network.flush({ suspects: 'skip' });
+    };
+    // The wait depends on when the next probe is due.
+    const longestMs = { plain: 0, crossed: 0 };
+    for (const [seed, kind] of [
+      [4, 'plain'],
+      [4, 'crossed'],
+      [7, 'crossed'],
+      [8, 'crossed'],
+    ] as const) {
+      await simulate({ ...options, seed }, async (world) => {
+        const [writer, frozen] = await joinAll(world);
+        await world.sleep(3_000);
+        await save(writer!, 'first');
+        await world.sleep(2_000);
+        if (kind === 'crossed') save(frozen!, 'last').catch(() => undefined);
+        await world.sleep(1);
+        world.node('n2').pause(60_000);
+        const startedAt = world.now;
+        await save(writer!, 'second');
+        longestMs[kind] = Math.max(longestMs[kind], world.now - startedAt);
+      });
+    }
+    assert.ok(longestMs.plain < 2_000 && longestMs.crossed > 2_000, JSON.stringify(longestMs));
+  },
+);
 
 // Which table gives way depends on the tombstones that are held, so those of unequal sizes can push each other out in a circle.
 // @shows defect-1

@@ -1,6 +1,5 @@
 // One member's start, stop or write opens few connections, however large its network is.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { JoinClusterOptions } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -40,24 +39,27 @@ async function dialsOf({ sent }: Pod, act: () => Promise<unknown>): Promise<numb
 }
 
 // @shows saving-27
-test('a start, a flush and a stop open as few connections among 50 members as among 35', async () => {
-  const play = async (fleet: ServiceFleet) => {
-    const start = await dialsOfStart(fleet);
-    const [writer, leaver] = fleet.pods.slice(10) as [Pod, Pod];
-    writer.settings.set('theme', 'dark');
-    const flush = await dialsOf(writer, () => writer.network.flush());
-    assert.ok(fleet.pods.every(({ settings }) => settings.get('theme') === 'dark'));
-    const stop = await dialsOf(leaver, () => fleet.stop(leaver));
-    assert.deepEqual([fleet.warnings, fleet.failed], [[], []]);
-    return { start, flush, stop };
-  };
-  const [small, large] = [await withFleet(35, play), await withFleet(50, play)];
-  for (const event of ['start', 'flush', 'stop'] as const) {
-    const counts = `${event}: ${small[event]} and ${large[event]} dials`;
-    assert.ok(large[event] <= small[event] + 4, counts);
-    assert.ok(large[event] <= (event === 'start' ? 24 : 4), counts);
-  }
-});
+slow(
+  'a start, a flush and a stop open as few connections among 50 members as among 35',
+  async () => {
+    const play = async (fleet: ServiceFleet) => {
+      const start = await dialsOfStart(fleet);
+      const [writer, leaver] = fleet.pods.slice(10) as [Pod, Pod];
+      writer.settings.set('theme', 'dark');
+      const flush = await dialsOf(writer, () => writer.network.flush());
+      assert.ok(fleet.pods.every(({ settings }) => settings.get('theme') === 'dark'));
+      const stop = await dialsOf(leaver, () => fleet.stop(leaver));
+      assert.deepEqual([fleet.warnings, fleet.failed], [[], []]);
+      return { start, flush, stop };
+    };
+    const [small, large] = [await withFleet(35, play), await withFleet(50, play)];
+    for (const event of ['start', 'flush', 'stop'] as const) {
+      const counts = `${event}: ${small[event]} and ${large[event]} dials`;
+      assert.ok(large[event] <= small[event] + 4, counts);
+      assert.ok(large[event] <= (event === 'start' ? 24 : 4), counts);
+    }
+  },
+);
 
 slow('a start opens few connections whatever its options, and beside loss, pauses and writes', () =>
   withFleet(90, async (fleet) => {

@@ -1,6 +1,5 @@
 // After its first exchanges, a join only pings the seeds at which it lists a member.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
@@ -32,11 +31,12 @@ async function join(world: World, seeds: readonly SimNode[], prepare?: (node: Si
 }
 
 // @shows saving-27
-test('three seeds get an exchange, and the acks of the others count as their answers', () =>
+slow('three seeds get an exchange, and the acks of the others count as their answers', () =>
   withSeeds(async (world, seeds) => {
     const { count, dialled } = await join(world, seeds);
     assert.deepEqual([count, dialled], [SEEDS, namesOf(seeds.slice(0, 3))]);
-  }));
+  }),
+);
 
 slow('an ack that overtakes the merge of the first exchange counts too', async () => {
   await simulate({ seed: 1, nodes: 50, checks: false }, async (world) => {

@@ -8,6 +8,7 @@ import type { Memberlist } from '../../../src/cluster/index.ts';
 import type { NetworkDB } from '../../../src/networkdb/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { settleFully } from '../../support/command.ts';
+import { slow } from '../../support/slow.ts';
 
 const OF_1_9 = encodeCapabilities(0x1dfbbff, NO_BYTES);
 const OF_2_0 = encodeCapabilities(0x3dfbbff, NO_BYTES);
@@ -48,7 +49,7 @@ test('a join fails if the seed is too old, or lists a running member that is', a
   await cluster.close();
 });
 
-test('an old seed that answers late keeps a joiner waiting until it is upgraded', async () => {
+slow('an old seed that answers late keeps a joiner waiting until it is upgraded', async () => {
   const cluster = new DbCluster();
   const { db } = await cluster.spawnDb();
   const sleep = (ms: number): Promise<void> =>

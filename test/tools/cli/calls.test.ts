@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import * as Registry from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
@@ -39,32 +38,35 @@ function open(shop: Shop, number: number, options = {}) {
   return Registry.registry(shop.node(number).db.network('shop')!, 'orders', json(), options);
 }
 
-test('the commands lead from a failing instance to its drain, although retries hide it', async () => {
-  const { shop, callers } = await busyShop();
-  assert.equal((await shop.run(['status', '--strict'])).exitCode, 0);
-  callers.faults.set('d4', { failureRate: 1 });
-  await shop.sleep(10_000);
-  const status = await shop.run(['status']);
-  assert.match(
-    status.output,
-    /^shop: OK, 5 members\nservice: the instance d4 of shop\/orders fails: .* by d1, d2\n$/,
-  );
-  const doctor = await shop.run(['doctor']);
-  assert.match(doctor.output, /fix: .* networkdb drain d4, .*\n.*: 1 instance fails\n$/);
-  const strict = await shop.run(['status', '--strict']);
-  assert.deepEqual([status.exitCode, doctor.exitCode, strict.exitCode], [0, 0, 1]);
-  const { instances, services } = await jsonOf<Services>(shop, 'services', 'orders');
-  assert.deepEqual(
-    instances.map(({ problem }) => problem),
-    [null, 'instance-fails', null],
-  );
-  assert.equal(services[0]!.calls.failures, 0);
-  assert.ok(instances[1]!.calls.failures >= 4);
-  await shop.run(['drain', 'd4']);
-  assert.equal((await shop.run(['status', '--strict'])).exitCode, 0);
-  await callers.stop();
-  await shop.close();
-});
+slow(
+  'the commands lead from a failing instance to its drain, although retries hide it',
+  async () => {
+    const { shop, callers } = await busyShop();
+    assert.equal((await shop.run(['status', '--strict'])).exitCode, 0);
+    callers.faults.set('d4', { failureRate: 1 });
+    await shop.sleep(10_000);
+    const status = await shop.run(['status']);
+    assert.match(
+      status.output,
+      /^shop: OK, 5 members\nservice: the instance d4 of shop\/orders fails: .* by d1, d2\n$/,
+    );
+    const doctor = await shop.run(['doctor']);
+    assert.match(doctor.output, /fix: .* networkdb drain d4, .*\n.*: 1 instance fails\n$/);
+    const strict = await shop.run(['status', '--strict']);
+    assert.deepEqual([status.exitCode, doctor.exitCode, strict.exitCode], [0, 0, 1]);
+    const { instances, services } = await jsonOf<Services>(shop, 'services', 'orders');
+    assert.deepEqual(
+      instances.map(({ problem }) => problem),
+      [null, 'instance-fails', null],
+    );
+    assert.equal(services[0]!.calls.failures, 0);
+    assert.ok(instances[1]!.calls.failures >= 4);
+    await shop.run(['drain', 'd4']);
+    assert.equal((await shop.run(['status', '--strict'])).exitCode, 0);
+    await callers.stop();
+    await shop.close();
+  },
+);
 
 slow('services sums the callers, and keeps its figures on a terminal of 80 columns', async () => {
   const { shop, callers } = await busyShop();

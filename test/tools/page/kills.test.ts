@@ -51,7 +51,7 @@ for (const moment of ['before', 'after']) {
   });
 }
 
-test('a late report of a kill joins the first, unless the member has run since', async () => {
+slow('a late report of a kill joins the first, unless the member has run since', async () => {
   const { shop, client, survey, close } = await watched();
   const timeline = new Timeline(client);
   const failuresOf = async (name: string): Promise<string[]> => {
@@ -74,7 +74,7 @@ test('a late report of a kill joins the first, unless the member has run since',
   await close();
 });
 
-test('the page lists a frozen member as failed as soon as its timeline does', async () => {
+slow('the page lists a frozen member as failed as soon as its timeline does', async () => {
   const { shop, surveyor, close } = await watched();
   const monitor = new Monitor(surveyor);
   await settleFully(shop, monitor.recent());

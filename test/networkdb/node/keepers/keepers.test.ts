@@ -92,7 +92,7 @@ test('a keeper that was frozen does not serve its old copy while the holders of 
   });
 });
 
-test('a keeper that its member cannot reach gets a stand-in, which stays', async () => {
+slow('a keeper that its member cannot reach gets a stand-in, which stays', async () => {
   await withTenant(async (world, [member, keeper, standIn, joiner], held) => {
     world.cut(member, keeper);
     policies(held).set('ingress', 'log');
@@ -109,25 +109,28 @@ test('a keeper that its member cannot reach gets a stand-in, which stays', async
 });
 
 for (const forget of [false, true]) {
-  test(`the delete of a last entry outlasts a keeper's long absence${forget ? ', also with `forget`' : ''}`, async () => {
-    const config = { tables: { reapEntryMs: 60_000 } };
-    await withTenant(
-      async (world, [, keeper, next], held) => {
-        world.partition([[keeper]]);
-        await world.sleep(20_000);
-        policies(held).delete('ingress');
-        held.leave({ forget });
-        await world.sleep(240_000);
-        world.heal();
-        await world.sleep(60_000);
-        assert.equal(await ingressAt(next), undefined);
-      },
-      [config, config, config, config],
-    );
-  });
+  slow(
+    `the delete of a last entry outlasts a keeper's long absence${forget ? ', also with `forget`' : ''}`,
+    async () => {
+      const config = { tables: { reapEntryMs: 60_000 } };
+      await withTenant(
+        async (world, [, keeper, next], held) => {
+          world.partition([[keeper]]);
+          await world.sleep(20_000);
+          policies(held).delete('ingress');
+          held.leave({ forget });
+          await world.sleep(240_000);
+          world.heal();
+          await world.sleep(60_000);
+          assert.equal(await ingressAt(next), undefined);
+        },
+        [config, config, config, config],
+      );
+    },
+  );
 }
 
-test('an idle network has two copies all through a deploy that gives new names', async () => {
+slow('an idle network has two copies all through a deploy that gives new names', async () => {
   await withTenant(async (world, hosts, held) => {
     held.leave();
     for (const old of hosts) {
@@ -139,7 +142,7 @@ test('an idle network has two copies all through a deploy that gives new names',
   });
 });
 
-test('a job that comes and goes does not keep a network at one copy', async () => {
+slow('a job that comes and goes does not keep a network at one copy', async () => {
   await withTenant(async (world, [member]) => {
     await member.stop();
     for (let run = 0; run < 3; run += 1) {
@@ -154,23 +157,26 @@ test('a job that comes and goes does not keep a network at one copy', async () =
 });
 
 for (const deletes of [true, false]) {
-  test(`a removal ${deletes ? 'with' : 'without'} deletes beside a silent keeper blocks no join, and holds at its return`, async () => {
-    await withTenant(async (world, [, keeper, next, last], held) => {
-      world.partition([[keeper]]);
-      await world.sleep(20_000);
-      if (deletes) policies(held).delete('ingress');
-      held.leave({ forget: true });
-      await world.sleep(10_000);
-      assert.equal(await ingressAt(next), undefined);
-      next.db.network('tenant')?.leave();
-      world.heal();
-      await world.sleep(60_000);
-      assert.deepEqual([keepersIn(world), await ingressAt(last)], [[], undefined]);
-    });
-  });
+  slow(
+    `a removal ${deletes ? 'with' : 'without'} deletes beside a silent keeper blocks no join, and holds at its return`,
+    async () => {
+      await withTenant(async (world, [, keeper, next, last], held) => {
+        world.partition([[keeper]]);
+        await world.sleep(20_000);
+        if (deletes) policies(held).delete('ingress');
+        held.leave({ forget: true });
+        await world.sleep(10_000);
+        assert.equal(await ingressAt(next), undefined);
+        next.db.network('tenant')?.leave();
+        world.heal();
+        await world.sleep(60_000);
+        assert.deepEqual([keepersIn(world), await ingressAt(last)], [[], undefined]);
+      });
+    },
+  );
 }
 
-test('a removal outlasts a deploy, for a keeper that returns from its file', async () => {
+slow('a removal outlasts a deploy, for a keeper that returns from its file', async () => {
   await withTenant(
     async (world, [member, keeper, ...others], held) => {
       await world.sleep(2_000);
@@ -202,7 +208,7 @@ test('a new keeper fetches the entries that were written before it was asked', a
   });
 });
 
-test('the keeper goes once two members have stayed, and a visit moves nothing', async () => {
+slow('the keeper goes once two members have stayed, and a visit moves nothing', async () => {
   await withTenant(async (world, [, , visitor]) => {
     (await visitor.db.joinNetwork('tenant')).leave();
     await world.sleep(5_000);
@@ -213,35 +219,44 @@ test('the keeper goes once two members have stayed, and a visit moves nothing', 
   });
 });
 
-test("the last member's `forget` empties the keeper, also one that was cut off meanwhile", async () => {
-  await withTenant(async (world, [, keeper, next], held) => {
-    world.partition([[keeper]]);
-    await world.sleep(20_000);
-    held.leave({ forget: true });
-    await world.sleep(60_000);
-    world.heal();
-    await world.sleep(60_000);
-    assert.deepEqual([keepersIn(world), await ingressAt(next)], [[], undefined]);
-  });
-});
+slow(
+  "the last member's `forget` empties the keeper, also one that was cut off meanwhile",
+  async () => {
+    await withTenant(async (world, [, keeper, next], held) => {
+      world.partition([[keeper]]);
+      await world.sleep(20_000);
+      held.leave({ forget: true });
+      await world.sleep(60_000);
+      world.heal();
+      await world.sleep(60_000);
+      assert.deepEqual([keepersIn(world), await ingressAt(next)], [[], undefined]);
+    });
+  },
+);
 
-test('a copy that outgrows every budget is given up and reported, until a member with room starts', async () => {
-  const small = { limits: { maxKeptBytes: 10_000 } };
-  await withTenant(
-    async (world, [{ db }], held) => {
-      for (let at = 0; at < 50; at += 1) policies(held).set(`${at}`, 'v');
-      await world.sleep(130_000);
-      assert.deepEqual(
-        [keepersIn(world), db.stats().tables.underReplicated],
-        [[], { networks: 1, names: ['tenant'] }],
-      );
-      await world.spawn();
-      await world.sleep(5_000);
-      assert.deepEqual([keepersIn(world), db.stats().tables.underReplicated.networks], [['n5'], 0]);
-    },
-    [{}, small, small, small],
-  );
-});
+slow(
+  'a copy that outgrows every budget is given up and reported, until a member with room starts',
+  async () => {
+    const small = { limits: { maxKeptBytes: 10_000 } };
+    await withTenant(
+      async (world, [{ db }], held) => {
+        for (let at = 0; at < 50; at += 1) policies(held).set(`${at}`, 'v');
+        await world.sleep(130_000);
+        assert.deepEqual(
+          [keepersIn(world), db.stats().tables.underReplicated],
+          [[], { networks: 1, names: ['tenant'] }],
+        );
+        await world.spawn();
+        await world.sleep(5_000);
+        assert.deepEqual(
+          [keepersIn(world), db.stats().tables.underReplicated.networks],
+          [['n5'], 0],
+        );
+      },
+      [{}, small, small, small],
+    );
+  },
+);
 
 test('a keeper that runs out of room gives its copy to another, without a warning', async () => {
   await withTenant(
@@ -274,7 +289,7 @@ test('with `copies: 1`, nobody is asked', async () => {
   );
 });
 
-test('`db.forget()` ends the wait for silent holders, and a repeated join resolves', async () => {
+slow('`db.forget()` ends the wait for silent holders, and a repeated join resolves', async () => {
   await withTenant(async (world, [member, keeper, joiner]) => {
     world.partition([[member, keeper]]);
     await world.sleep(30_000);

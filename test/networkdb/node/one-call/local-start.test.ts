@@ -70,22 +70,25 @@ test('a paused service delays no other in production, and they form one cluster 
   });
 });
 
-test('a service waits for a paused one that keeps its entries, unless it has wiped them', async () => {
-  await play(async (world) => {
-    const keeper = await readyWorker(world, 'blog');
-    await (await readyWorker(world, 'shop')).db.stop();
-    keeper.process.pause(15_000);
-    const fresh = new Worker(world, 'shop');
-    await fresh.ready;
-    assert.equal(fresh.flagWhenReady, 'shop');
-    assertToldEarly(fresh, /WARN_JOINING.*7946, which .*keeps its entries/);
-    fresh.db.network('shop')?.leave({ forget: true });
-    await world.sleep(5_000);
-    keeper.process.pause(15_000);
-    await fresh.db.close();
-    await assertPrompt(new Worker(world, 'shop'));
-  });
-});
+slow(
+  'a service waits for a paused one that keeps its entries, unless it has wiped them',
+  async () => {
+    await play(async (world) => {
+      const keeper = await readyWorker(world, 'blog');
+      await (await readyWorker(world, 'shop')).db.stop();
+      keeper.process.pause(15_000);
+      const fresh = new Worker(world, 'shop');
+      await fresh.ready;
+      assert.equal(fresh.flagWhenReady, 'shop');
+      assertToldEarly(fresh, /WARN_JOINING.*7946, which .*keeps its entries/);
+      fresh.db.network('shop')?.leave({ forget: true });
+      await world.sleep(5_000);
+      keeper.process.pause(15_000);
+      await fresh.db.close();
+      await assertPrompt(new Worker(world, 'shop'));
+    });
+  },
+);
 
 test('without a key, a project gives its entries to no other, and so starts empty again', async () => {
   await play(async (world) => {

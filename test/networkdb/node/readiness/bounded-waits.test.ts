@@ -38,11 +38,11 @@ async function powerCut(
   return Promise.all(old.map(restart));
 }
 
-for (const [what, seeds, limitMs, declare] of [
-  ['a fixed list', LIST, 40_000, test],
-  ['a name', ['members'], 120_000, slow],
+for (const [what, seeds, limitMs] of [
+  ['a fixed list', LIST, 40_000],
+  ['a name', ['members'], 120_000],
 ] as const) {
-  void declare(
+  slow(
     `with ${what}, one machine with an old key delays those with files as a silent one`,
     async () => {
       await simulate({}, async (world) => {
@@ -82,47 +82,53 @@ for (const [what, options, keepsFiles] of [
   });
 }
 
-test('a deploy with a wrong key that has reached most machines still waits for the one that runs', async () => {
-  await simulate({}, async (world) => {
-    const options = { seeds: LIST, tables: { file: 'tables' } };
-    const [, ...replaced] = await startHolders(world, [1, 2, 3], options);
-    for (const { db } of replaced) await db.stop();
-    const wrong = await Promise.all(
-      replaced.map(({ process: { files } }, at) =>
-        startService(world, at + 2, { ...options, ...OTHER_KEY }, { files }),
-      ),
-    );
-    await world.sleep(130_000);
-    for (const it of wrong) assert.match(reasonOf(it), /^the seed 10.1.0.1 refuses this member/);
-  });
-});
+slow(
+  'a deploy with a wrong key that has reached most machines still waits for the one that runs',
+  async () => {
+    await simulate({}, async (world) => {
+      const options = { seeds: LIST, tables: { file: 'tables' } };
+      const [, ...replaced] = await startHolders(world, [1, 2, 3], options);
+      for (const { db } of replaced) await db.stop();
+      const wrong = await Promise.all(
+        replaced.map(({ process: { files } }, at) =>
+          startService(world, at + 2, { ...options, ...OTHER_KEY }, { files }),
+        ),
+      );
+      await world.sleep(130_000);
+      for (const it of wrong) assert.match(reasonOf(it), /^the seed 10.1.0.1 refuses this member/);
+    });
+  },
+);
 
 for (const [failing, standing] of [
   [['host-3'], 'ready'],
   [['host-2', 'host-3'], 'joining'],
 ] as const) {
-  test(`if the lookups of ${failing.length} of 3 machines fail, the first is ${standing} after a minute`, async () => {
-    await simulate({}, async (world) => {
-      const seeds = [1, 2, 3].map(
-        (at) => (world.names.set(`host-${at}`, [hostOf(at)]), `host-${at}`),
-      );
-      await startService(world, 2, { seeds }, { failingNames: new Set(seeds) });
-      const first = await startService(world, 1, { seeds }, { failingNames: new Set(failing) });
-      await world.sleep(30_000);
-      assert.match(reasonOf(first), /^the lookup of host-\d failed/);
-      await world.sleep(30_000);
-      assert.equal(first.network.standing, standing);
-      assert.equal(readyAlone(first).length, standing === 'ready' ? 1 : 0);
-    });
-  });
+  slow(
+    `if the lookups of ${failing.length} of 3 machines fail, the first is ${standing} after a minute`,
+    async () => {
+      await simulate({}, async (world) => {
+        const seeds = [1, 2, 3].map(
+          (at) => (world.names.set(`host-${at}`, [hostOf(at)]), `host-${at}`),
+        );
+        await startService(world, 2, { seeds }, { failingNames: new Set(seeds) });
+        const first = await startService(world, 1, { seeds }, { failingNames: new Set(failing) });
+        await world.sleep(30_000);
+        assert.match(reasonOf(first), /^the lookup of host-\d failed/);
+        await world.sleep(30_000);
+        assert.equal(first.network.standing, standing);
+        assert.equal(readyAlone(first).length, standing === 'ready' ? 1 : 0);
+      });
+    },
+  );
 }
 
-for (const [what, options, hasEntry, standing, declare] of [
-  ['without lasting entries', {}, false, 'ready', test],
-  ['with a lasting entry', {}, true, 'joining', slow],
-  ["with silentSeeds: 'wait'", { silentSeeds: 'wait' }, false, 'joining', slow],
+for (const [what, options, hasEntry, standing] of [
+  ['without lasting entries', {}, false, 'ready'],
+  ['with a lasting entry', {}, true, 'joining'],
+  ["with silentSeeds: 'wait'", { silentSeeds: 'wait' }, false, 'joining'],
 ] as const) {
-  void declare(
+  slow(
     `${what}, a replacement for dead pods that DNS lists is ${standing} after five minutes`,
     async () => {
       await simulate({}, async (world) => {

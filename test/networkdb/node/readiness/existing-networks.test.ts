@@ -267,27 +267,30 @@ for (const [how, depart] of Object.entries(DEPARTURES)) {
   });
 }
 
-test("a holder that leaves without reaching the new members leaves them waiting, although they have each other's defaults", async () => {
-  await simulate({ config: { tables: { copies: 1 } } }, async (world) => {
-    const holder = await world.spawn();
-    const held = await holder.db.joinNetwork('prod');
-    const open = (network: Network) => network.table('settings', utf8(), { lifetime: 'network' });
-    open(held).set('larger than a packet', 'x'.repeat(5_000));
-    const fresh = [
-      await world.spawn({ config: EXISTING }),
-      await world.spawn({ config: EXISTING }),
-    ];
-    await world.sleep(2_000);
-    world.network.dropDial = (from, to) => [from, to.host].includes(holder.host) && 'refuse';
-    const networks = await Promise.all(fresh.map(({ db }) => db.joinNetwork('prod', AT_ONCE)));
-    open(networks[0]!).set('default', 'on');
-    await world.sleep(2_000);
-    held.leave();
-    await world.sleep(2 * LONG_MS);
-    for (const network of networks)
-      assert.deepEqual([network.standing, ...open(network).keys()], ['joining', 'default']);
-  });
-});
+slow(
+  "a holder that leaves without reaching the new members leaves them waiting, although they have each other's defaults",
+  async () => {
+    await simulate({ config: { tables: { copies: 1 } } }, async (world) => {
+      const holder = await world.spawn();
+      const held = await holder.db.joinNetwork('prod');
+      const open = (network: Network) => network.table('settings', utf8(), { lifetime: 'network' });
+      open(held).set('larger than a packet', 'x'.repeat(5_000));
+      const fresh = [
+        await world.spawn({ config: EXISTING }),
+        await world.spawn({ config: EXISTING }),
+      ];
+      await world.sleep(2_000);
+      world.network.dropDial = (from, to) => [from, to.host].includes(holder.host) && 'refuse';
+      const networks = await Promise.all(fresh.map(({ db }) => db.joinNetwork('prod', AT_ONCE)));
+      open(networks[0]!).set('default', 'on');
+      await world.sleep(2_000);
+      held.leave();
+      await world.sleep(2 * LONG_MS);
+      for (const network of networks)
+        assert.deepEqual([network.standing, ...open(network).keys()], ['joining', 'default']);
+    });
+  },
+);
 
 slow(
   'a holder that leaves and joins again at once gets an existing network back from its heir',

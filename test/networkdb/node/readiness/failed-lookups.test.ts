@@ -30,7 +30,7 @@ async function assertWaitsUntilHealed(world: World, fresh: Replica): Promise<voi
   assert.ok(fresh.settings.has('vat'));
 }
 
-test('a new member on the smaller side keeps waiting when its lookups begin to fail', async () => {
+slow('a new member on the smaller side keeps waiting when its lookups begin to fail', async () => {
   await simulate({}, async (world) => {
     await cutOffThird(world);
     const fresh = await startReplica(world, 4, ['members']);

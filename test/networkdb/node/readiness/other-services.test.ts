@@ -268,61 +268,67 @@ slow(
 );
 
 // @shows joins-9
-test('a new member waits for a frozen worker on another host, although its successor answers for that host', async () => {
-  for (const [afterMs, hasMarkerSockets] of [
-    [0, true],
-    [4_000, false],
-    [20_000, true],
-  ] as const) {
-    await simulate({ seed: 1 }, async (world) => {
-      const options = { seeds: [1, 3].map(hostOf), bindPorts: { from: 7946, to: 7948 } };
-      world.start('idle', () => undefined, { host: hostOf(3) });
-      const holder = await readyWorker(world, 'billing', {
-        host: hostOf(1),
-        options,
-        hasMarkerSockets,
+slow(
+  'a new member waits for a frozen worker on another host, although its successor answers for that host',
+  async () => {
+    for (const [afterMs, hasMarkerSockets] of [
+      [0, true],
+      [4_000, false],
+      [20_000, true],
+    ] as const) {
+      await simulate({ seed: 1 }, async (world) => {
+        const options = { seeds: [1, 3].map(hostOf), bindPorts: { from: 7946, to: 7948 } };
+        world.start('idle', () => undefined, { host: hostOf(3) });
+        const holder = await readyWorker(world, 'billing', {
+          host: hostOf(1),
+          options,
+          hasMarkerSockets,
+        });
+        holder.setFlag('on');
+        holder.process.pause(60_000);
+        const successor = new Worker(world, 'billing', { host: hostOf(1), options });
+        await world.sleep(afterMs);
+        const fresh = new Worker(world, 'billing', { host: hostOf(3), options });
+        await world.until(() => fresh.joined !== null && successor.joined !== null, {
+          withinMs: 90_000,
+        });
+        assert.deepEqual([fresh.flagWhenReady, successor.flagWhenReady], ['on', 'on']);
+        assert.match(
+          fresh.log,
+          /the seed 10.1.0.1 answers, but another replica on that host does not/,
+        );
       });
-      holder.setFlag('on');
-      holder.process.pause(60_000);
-      const successor = new Worker(world, 'billing', { host: hostOf(1), options });
-      await world.sleep(afterMs);
-      const fresh = new Worker(world, 'billing', { host: hostOf(3), options });
-      await world.until(() => fresh.joined !== null && successor.joined !== null, {
-        withinMs: 90_000,
-      });
-      assert.deepEqual([fresh.flagWhenReady, successor.flagWhenReady], ['on', 'on']);
-      assert.match(
-        fresh.log,
-        /the seed 10.1.0.1 answers, but another replica on that host does not/,
-      );
-    });
-  }
-});
+    }
+  },
+);
 
-test('a new member waits for a frozen holder, although a later process of another service answers for its host', async () => {
-  for (const [end, afterMs] of [
-    ['wakes', 0],
-    ['wakes', 20_000],
-    ['is killed', 20_000],
-  ] as const) {
-    await simulate({ seed: 1 }, async (world) => {
-      const bindPorts = { from: 7946, to: 7948 };
-      const options = { seeds: [1, 3].map(hostOf), bindPorts };
-      world.start('idle', () => undefined, { host: hostOf(3) });
-      const holder = await readyWorker(world, 'shop', { host: hostOf(1), options });
-      holder.setFlag('on');
-      holder.process.pause(90_000);
-      await readyWorker(world, 'billing', { host: hostOf(1), options: { bindPorts } });
-      await world.sleep(afterMs);
-      const fresh = new Worker(world, 'shop', { host: hostOf(3), options });
-      await world.sleep(30_000);
-      assert.equal(fresh.joined, null);
-      if (end === 'is killed') holder.process.crash();
-      await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
-      assert.equal(fresh.flagWhenReady, end === 'wakes' ? 'on' : undefined);
-    });
-  }
-});
+slow(
+  'a new member waits for a frozen holder, although a later process of another service answers for its host',
+  async () => {
+    for (const [end, afterMs] of [
+      ['wakes', 0],
+      ['wakes', 20_000],
+      ['is killed', 20_000],
+    ] as const) {
+      await simulate({ seed: 1 }, async (world) => {
+        const bindPorts = { from: 7946, to: 7948 };
+        const options = { seeds: [1, 3].map(hostOf), bindPorts };
+        world.start('idle', () => undefined, { host: hostOf(3) });
+        const holder = await readyWorker(world, 'shop', { host: hostOf(1), options });
+        holder.setFlag('on');
+        holder.process.pause(90_000);
+        await readyWorker(world, 'billing', { host: hostOf(1), options: { bindPorts } });
+        await world.sleep(afterMs);
+        const fresh = new Worker(world, 'shop', { host: hostOf(3), options });
+        await world.sleep(30_000);
+        assert.equal(fresh.joined, null);
+        if (end === 'is killed') holder.process.crash();
+        await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
+        assert.equal(fresh.flagWhenReady, end === 'wakes' ? 'on' : undefined);
+      });
+    }
+  },
+);
 
 slow('the report of a frozen holder also reaches a member that only pings its host', async () => {
   await simulate({ seed: 1 }, async (world) => {
@@ -344,23 +350,26 @@ slow('the report of a frozen holder also reaches a member that only pings its ho
   });
 });
 
-test('a ready process of another service does not excuse a frozen holder on the same host', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const [host, bindPorts] = [hostOf(1), { from: 7946, to: 7948 }];
-    const launch = { host, options: { seeds: [host], bindPorts } };
-    const holder = await readyWorker(world, 'shop', launch);
-    holder.setFlag('on');
-    holder.process.pause(70_000);
-    await readyWorker(world, 'billing', { host, options: { bindPorts } });
-    const fresh = new Worker(world, 'shop', launch);
-    await world.sleep(11_000);
-    assert.match(fresh.log, /still joining shop.*:7946, .* has not answered.*let it run/);
-    await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
-    assert.equal(fresh.flagWhenReady, 'on');
-  });
-});
+slow(
+  'a ready process of another service does not excuse a frozen holder on the same host',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const [host, bindPorts] = [hostOf(1), { from: 7946, to: 7948 }];
+      const launch = { host, options: { seeds: [host], bindPorts } };
+      const holder = await readyWorker(world, 'shop', launch);
+      holder.setFlag('on');
+      holder.process.pause(70_000);
+      await readyWorker(world, 'billing', { host, options: { bindPorts } });
+      const fresh = new Worker(world, 'shop', launch);
+      await world.sleep(11_000);
+      assert.match(fresh.log, /still joining shop.*:7946, .* has not answered.*let it run/);
+      await world.until(() => fresh.joined !== null, { withinMs: 90_000 });
+      assert.equal(fresh.flagWhenReady, 'on');
+    });
+  },
+);
 
-test('a node from create() reports a frozen holder on its host too', async () => {
+slow('a node from create() reports a frozen holder on its host too', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await start(world, 'billing', 1, [1]);
     await old.network.ready();
@@ -372,7 +381,7 @@ test('a node from create() reports a frozen holder on its host too', async () =>
   });
 });
 
-test('so does a node that is on no network', async () => {
+slow('so does a node that is on no network', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await start(world, 'billing', 1, [1]);
     await old.network.ready();

@@ -487,7 +487,7 @@ test('a start does not dial its own address once other seeds have answered', asy
 });
 
 // @shows joins-9
-test('a member asks all of a long list before it starts a network', async () => {
+slow('a member asks all of a long list before it starts a network', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], { bindPort: 9000 });
     old.settings.set('vat', '19');

@@ -48,7 +48,7 @@ async function waitsAndGetsPolicy(world: World, { db }: SimNode, waitMs = 300_00
   assert.equal(await seen, 'deny');
 }
 
-test('a join waits for a silent holder that is newer than its answer from DNS', async () => {
+slow('a join waits for a silent holder that is newer than its answer from DNS', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const start = async (at: number): Promise<SimNode> => {
       const hosts = Array.from({ length: at }, (_, n) => `10.0.1.${n + 1}`);
@@ -93,7 +93,7 @@ for (const [what, config, silentMs] of [
 }
 
 // @shows joins-20
-test('a join waits for a silent member or keeper, and resolves with its entries', async () => {
+slow('a join waits for a silent member or keeper, and resolves with its entries', async () => {
   await withSilentHolder((world, next) => waitsAndGetsPolicy(world, next));
   await withSilentHolder(
     (world, next) => waitsAndGetsPolicy(world, next),
@@ -101,42 +101,49 @@ test('a join waits for a silent member or keeper, and resolves with its entries'
   );
 });
 
-test('a joiner that has missed the news of the entries hears of their silent holder from the others', async () => {
-  for (const [knowsJoin, silentMs] of [
-    [true, 0],
-    [false, 0],
-    [false, 15_000],
-  ] as const)
-    await simulate({ seed: 1, nodes: 4, checks: true, config: ONE_COPY }, async (world) => {
-      const [next, holder] = [world.node('n1'), world.node('n4')];
-      for (const { db } of world.nodes) db.on('warning', () => undefined);
-      if (knowsJoin) await holder.db.joinNetwork('tenant');
-      await world.sleep(3_000);
-      world.partition([[next]]);
-      const held = holder.db.network('tenant') ?? (await holder.db.joinNetwork('tenant', AT_ONCE));
-      policies(held).set('ingress', 'deny');
-      await world.sleep(3_000);
-      world.heal();
-      world.partition([[holder]]);
-      await world.sleep(silentMs);
-      await waitsAndGetsPolicy(world, next, 20_000);
-    });
-});
+slow(
+  'a joiner that has missed the news of the entries hears of their silent holder from the others',
+  async () => {
+    for (const [knowsJoin, silentMs] of [
+      [true, 0],
+      [false, 0],
+      [false, 15_000],
+    ] as const)
+      await simulate({ seed: 1, nodes: 4, checks: true, config: ONE_COPY }, async (world) => {
+        const [next, holder] = [world.node('n1'), world.node('n4')];
+        for (const { db } of world.nodes) db.on('warning', () => undefined);
+        if (knowsJoin) await holder.db.joinNetwork('tenant');
+        await world.sleep(3_000);
+        world.partition([[next]]);
+        const held =
+          holder.db.network('tenant') ?? (await holder.db.joinNetwork('tenant', AT_ONCE));
+        policies(held).set('ingress', 'deny');
+        await world.sleep(3_000);
+        world.heal();
+        world.partition([[holder]]);
+        await world.sleep(silentMs);
+        await waitsAndGetsPolicy(world, next, 20_000);
+      });
+  },
+);
 
-test('a join waits for a member that stalls right after the first lasting write of its network', async () => {
-  for (const leaves of [false, true])
-    await simulate({ seed: 1, nodes: 3, checks: true, config: ONE_COPY }, async (world) => {
-      const [holder, next] = [world.node('n1'), world.node('n2')];
-      for (const { db } of world.nodes) db.on('warning', () => undefined);
-      await next.db.joinNetwork('hosts');
-      const held = await holder.db.joinNetwork('tenant');
-      await world.sleep(3_000);
-      policies(held).set('ingress', 'deny');
-      if (leaves) held.leave();
-      holder.pause(20_000);
-      assert.equal(policies(await next.db.joinNetwork('tenant')).get('ingress'), 'deny');
-    });
-});
+slow(
+  'a join waits for a member that stalls right after the first lasting write of its network',
+  async () => {
+    for (const leaves of [false, true])
+      await simulate({ seed: 1, nodes: 3, checks: true, config: ONE_COPY }, async (world) => {
+        const [holder, next] = [world.node('n1'), world.node('n2')];
+        for (const { db } of world.nodes) db.on('warning', () => undefined);
+        await next.db.joinNetwork('hosts');
+        const held = await holder.db.joinNetwork('tenant');
+        await world.sleep(3_000);
+        policies(held).set('ingress', 'deny');
+        if (leaves) held.leave();
+        holder.pause(20_000);
+        assert.equal(policies(await next.db.joinNetwork('tenant')).get('ingress'), 'deny');
+      });
+  },
+);
 
 // @shows limit-10
 test('a join that cannot reach the only member says how to end its wait', async () => {
@@ -151,7 +158,7 @@ test('a join that cannot reach the only member says how to end its wait', async 
   });
 });
 
-test('a process that has started since the failure waits too', async () => {
+slow('a process that has started since the failure waits too', async () => {
   await withSilentHolder(async (world) => waitsAndGetsPolicy(world, await world.spawn()));
 });
 
@@ -182,16 +189,19 @@ slow('a joiner of the last release waits for a silent holder', needs(LAST_RELEAS
   });
 });
 
-test('a join does not wait for a member that had deleted or forgotten its entries, nor on another network', async () => {
-  for (const [name, prepare] of [
-    ['tenant', (held: Network) => void policies(held).delete('ingress')],
-    ['tenant', (held: Network) => held.leave({ forget: true })],
-    ['other', undefined],
-  ] as const)
-    await withSilentHolder(async (_, { db }) => {
-      assert.equal((await db.joinNetwork(name, { timeoutMs: 1_000 })).standing, 'ready');
-    }, prepare);
-});
+slow(
+  'a join does not wait for a member that had deleted or forgotten its entries, nor on another network',
+  async () => {
+    for (const [name, prepare] of [
+      ['tenant', (held: Network) => void policies(held).delete('ingress')],
+      ['tenant', (held: Network) => held.leave({ forget: true })],
+      ['other', undefined],
+    ] as const)
+      await withSilentHolder(async (_, { db }) => {
+        assert.equal((await db.joinNetwork(name, { timeoutMs: 1_000 })).standing, 'ready');
+      }, prepare);
+  },
+);
 
 test('the wait names the member and its cure, in a warning and in a timeout, and the network stays joined', async () => {
   await withSilentHolder(async (_, { db }) => {
@@ -216,21 +226,24 @@ test('the wait ends when the port of the member is closed', async () => {
   });
 });
 
-test('a join waits for the member to which a holder that stopped behind a partition has handed the entries', async () => {
-  await simulate({ seed: 1, nodes: 4, checks: true, config: ONE_COPY }, async (world) => {
-    const [{ db }, heir, holder] = [world.node('n1'), world.node('n3'), world.node('n4')];
-    for (const node of world.nodes) node.db.on('warning', () => undefined);
-    await db.joinNetwork('hosts');
-    policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
-    await world.sleep(1_000);
-    world.partition([[heir, holder]]);
-    await world.sleep(20_000);
-    await holder.stop();
-    world.heal();
-    world.partition([[heir]]);
-    await waitsAndGetsPolicy(world, world.node('n1'), 30_000);
-  });
-});
+slow(
+  'a join waits for the member to which a holder that stopped behind a partition has handed the entries',
+  async () => {
+    await simulate({ seed: 1, nodes: 4, checks: true, config: ONE_COPY }, async (world) => {
+      const [{ db }, heir, holder] = [world.node('n1'), world.node('n3'), world.node('n4')];
+      for (const node of world.nodes) node.db.on('warning', () => undefined);
+      await db.joinNetwork('hosts');
+      policies(await holder.db.joinNetwork('tenant')).set('ingress', 'deny');
+      await world.sleep(1_000);
+      world.partition([[heir, holder]]);
+      await world.sleep(20_000);
+      await holder.stop();
+      world.heal();
+      world.partition([[heir]]);
+      await waitsAndGetsPolicy(world, world.node('n1'), 30_000);
+    });
+  },
+);
 
 test('the wait ends when the operator has the member forgotten, and the checkers accept that', async () => {
   await simulate({ seed: 1, nodes: 2, checks: true, config: ONE_COPY }, async (world) => {
@@ -270,23 +283,26 @@ async function withCrashedSaver(
   });
 }
 
-test('a join waits for the restart of a crashed member or keeper that has a tables file', async () => {
-  for (const leaves of [false, true])
-    for (const downMs of smallOr([8_000], [0, 50, 1_000, 8_000, 100_000]))
-      for (const joinMs of smallOr([7_000], [0, downMs / 2, downMs, downMs + 20]))
-        for (const isNew of [false, true])
-          await withCrashedSaver(leaves, async (world, saver) => {
-            const restarted = world.sleep(downMs).then(() => world.restart(saver));
-            await world.sleep(joinMs);
-            const { db } = isNew ? await world.spawn() : world.node('n2');
-            const seen = policies(await db.joinNetwork('tenant')).get('ingress');
-            assert.equal(seen, 'deny', JSON.stringify({ leaves, downMs, joinMs, isNew }));
-            await restarted;
-          });
-});
+slow(
+  'a join waits for the restart of a crashed member or keeper that has a tables file',
+  async () => {
+    for (const leaves of [false, true])
+      for (const downMs of smallOr([8_000], [0, 50, 1_000, 8_000, 100_000]))
+        for (const joinMs of smallOr([7_000], [0, downMs / 2, downMs, downMs + 20]))
+          for (const isNew of [false, true])
+            await withCrashedSaver(leaves, async (world, saver) => {
+              const restarted = world.sleep(downMs).then(() => world.restart(saver));
+              await world.sleep(joinMs);
+              const { db } = isNew ? await world.spawn() : world.node('n2');
+              const seen = policies(await db.joinNetwork('tenant')).get('ingress');
+              assert.equal(seen, 'deny', JSON.stringify({ leaves, downMs, joinMs, isNew }));
+              await restarted;
+            });
+  },
+);
 
 // @shows limit-3
-test('that wait ends two minutes after its port was found closed, with a warning', async () => {
+slow('that wait ends two minutes after its port was found closed, with a warning', async () => {
   await withCrashedSaver(true, async (world) => {
     await world.sleep(20_000);
     const { db } = world.node('n2');

@@ -7,6 +7,7 @@ import { utf8 } from '../../../../src/index.ts';
 import { withOrigin } from '../../../../src/cluster/join/seed-source.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 import type { Replica } from './replicas.ts';
 import { hostOf, reasonOf, startReplica } from './replicas.ts';
 
@@ -153,30 +154,36 @@ test('a host that was silent for long keeps its doubt for a while when DNS drops
   });
 });
 
-test('a silent holder whose lease has lapsed gets two minutes, and the start a warning', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    let hosts = [1, 2];
-    const registry: Seeds = async function* (node) {
-      for (;;) {
-        yield withOrigin(hosts.map(hostOf), { isDiscovered: true, unregistered: () => undefined });
-        await node.pause(1_000);
-      }
-    };
-    const [holder, next] = await Promise.all(
-      hosts.map((at) => startReplica(world, at, registry, { tables: { copies: 1 } })),
-    );
-    const tenant = await holder!.db.joinNetwork('tenant');
-    tenant.table('rules', utf8(), { lifetime: 'network' }).set('ingress', 'deny');
-    await world.sleep(3_000);
-    world.partition([[hostOf(1)]]);
-    await world.sleep(60_000);
-    hosts = [2];
-    await world.sleep(5_000);
-    const network = await next!.db.joinNetwork('tenant', { waitForSync: false });
-    await world.sleep(110_000);
-    assert.equal(network.standing, 'joining');
-    await network.ready({ timeoutMs: 20_000 });
-    await world.sleep(1);
-    assert.ok(next!.warnings.includes('WARN_READY_ALONE'));
-  });
-});
+slow(
+  'a silent holder whose lease has lapsed gets two minutes, and the start a warning',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      let hosts = [1, 2];
+      const registry: Seeds = async function* (node) {
+        for (;;) {
+          yield withOrigin(hosts.map(hostOf), {
+            isDiscovered: true,
+            unregistered: () => undefined,
+          });
+          await node.pause(1_000);
+        }
+      };
+      const [holder, next] = await Promise.all(
+        hosts.map((at) => startReplica(world, at, registry, { tables: { copies: 1 } })),
+      );
+      const tenant = await holder!.db.joinNetwork('tenant');
+      tenant.table('rules', utf8(), { lifetime: 'network' }).set('ingress', 'deny');
+      await world.sleep(3_000);
+      world.partition([[hostOf(1)]]);
+      await world.sleep(60_000);
+      hosts = [2];
+      await world.sleep(5_000);
+      const network = await next!.db.joinNetwork('tenant', { waitForSync: false });
+      await world.sleep(110_000);
+      assert.equal(network.standing, 'joining');
+      await network.ready({ timeoutMs: 20_000 });
+      await world.sleep(1);
+      assert.ok(next!.warnings.includes('WARN_READY_ALONE'));
+    });
+  },
+);

@@ -187,18 +187,23 @@ test("the entries of a stopping member leave half of a bystander's `maxBytes` to
   );
 });
 
-test('a cluster that stops as a whole warns of kept entries, and nobody dials all the others', async () => {
-  const configs = Array.from({ length: 12 }, () => ({}));
-  await withOneCopy(async (world, hosts, held, warnings) => {
-    held.leave();
-    const dialers: string[] = [];
-    world.network.dropDial = (from) => (dialers.push(from), false);
-    await Promise.all(hosts.map(({ db }) => db.stop()));
-    assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
-    const dials = Math.max(...hosts.map(({ host }) => dialers.filter((it) => it === host).length));
-    assert.ok(dials <= 6, `${dials} dials`);
-  }, configs);
-});
+slow(
+  'a cluster that stops as a whole warns of kept entries, and nobody dials all the others',
+  async () => {
+    const configs = Array.from({ length: 12 }, () => ({}));
+    await withOneCopy(async (world, hosts, held, warnings) => {
+      held.leave();
+      const dialers: string[] = [];
+      world.network.dropDial = (from) => (dialers.push(from), false);
+      await Promise.all(hosts.map(({ db }) => db.stop()));
+      assert.deepEqual(warnings, ['WARN_LASTING_LOST']);
+      const dials = Math.max(
+        ...hosts.map(({ host }) => dialers.filter((it) => it === host).length),
+      );
+      assert.ok(dials <= 6, `${dials} dials`);
+    }, configs);
+  },
+);
 
 test('a keeper that cannot reach the joiner passes the entries through a third member', async () => {
   await withTenant(async (world, [keeper, , next], held) => {
@@ -329,25 +334,28 @@ for (const [pausedMs, ingress] of [
   [60_000, 'allow'],
   [600_000, 'deny'],
 ] as const) {
-  test(`a member with an old file serves ${ingress} beside a holder that is frozen for ${pausedMs} ms`, async () => {
-    await withOneCopy(
-      async (world, [former, holder, third]) => {
-        await former.db.stop();
-        policies(await holder.db.joinNetwork('tenant')).set('ingress', 'allow');
-        await third.db.joinNetwork('hosts');
-        await world.sleep(2_000);
-        holder.pause(pausedMs);
-        await world.sleep(15_000);
-        const { db } = await world.restart(former, { join: [third.host] });
-        const codes: string[] = [];
-        await db.on('warning', ({ code }) => codes.push(code)).joinNetwork('hosts');
-        const network = await db.joinNetwork('tenant', { timeoutMs: 125_000 });
-        assert.equal(policies(network).get('ingress'), ingress);
-        assert.equal(codes.includes('WARN_READY_ALONE'), ingress === 'deny');
-      },
-      [WITH_FILE, {}, {}],
-    );
-  });
+  slow(
+    `a member with an old file serves ${ingress} beside a holder that is frozen for ${pausedMs} ms`,
+    async () => {
+      await withOneCopy(
+        async (world, [former, holder, third]) => {
+          await former.db.stop();
+          policies(await holder.db.joinNetwork('tenant')).set('ingress', 'allow');
+          await third.db.joinNetwork('hosts');
+          await world.sleep(2_000);
+          holder.pause(pausedMs);
+          await world.sleep(15_000);
+          const { db } = await world.restart(former, { join: [third.host] });
+          const codes: string[] = [];
+          await db.on('warning', ({ code }) => codes.push(code)).joinNetwork('hosts');
+          const network = await db.joinNetwork('tenant', { timeoutMs: 125_000 });
+          assert.equal(policies(network).get('ingress'), ingress);
+          assert.equal(codes.includes('WARN_READY_ALONE'), ingress === 'deny');
+        },
+        [WITH_FILE, {}, {}],
+      );
+    },
+  );
 }
 
 test('a stopping keeper finds the one member that answers among many that are frozen', async () => {
@@ -378,21 +386,24 @@ test('the deletes that a silent member lacks outlast the stop of their keeper', 
   });
 });
 
-test('nobody waits for the file of a member that has reached an heir, not even after a removal', async () => {
-  await withTenant(
-    async (world, [last, ...others], _, warnings) => {
-      await last.db.stop();
-      for (const [at, { db }] of others.entries()) {
-        const network = await db.joinNetwork('tenant', { timeoutMs: 3_000 });
-        assert.equal(policies(network).delete('ingress'), at === 0);
-        network.leave({ forget: true });
-        await world.sleep(1_000);
-      }
-      assert.deepEqual(warnings, []);
-    },
-    [WITH_FILE, ...Array.from({ length: 7 }, () => ({}))],
-  );
-});
+slow(
+  'nobody waits for the file of a member that has reached an heir, not even after a removal',
+  async () => {
+    await withTenant(
+      async (world, [last, ...others], _, warnings) => {
+        await last.db.stop();
+        for (const [at, { db }] of others.entries()) {
+          const network = await db.joinNetwork('tenant', { timeoutMs: 3_000 });
+          assert.equal(policies(network).delete('ingress'), at === 0);
+          network.leave({ forget: true });
+          await world.sleep(1_000);
+        }
+        assert.deepEqual(warnings, []);
+      },
+      [WITH_FILE, ...Array.from({ length: 7 }, () => ({}))],
+    );
+  },
+);
 
 test('a joiner warns if the holder that it has waited for stops and reaches no heir', async () => {
   await withOneCopy(
@@ -665,7 +676,7 @@ test('a joiner waits for the hand-over of a keeper that has returned, also with 
     );
 });
 
-test('an older copy does not end the wait for a silent holder by changing hands', async () => {
+slow('an older copy does not end the wait for a silent holder by changing hands', async () => {
   await withOneCopy(
     async (world, [first, holder, visitor, joiner], held) => {
       held.leave();
@@ -837,19 +848,22 @@ slow('kept entries expire, and then nothing is left of their network', async () 
   });
 });
 
-test('a joiner without room for the kept entries does not wait for good, and their keeper goes on keeping them', async () => {
-  await withTenant(
-    async (world, [keeper, small], held, warnings) => {
-      for (let at = 0; at < 20; at += 1) policies(held).set(`${at}`, 'v');
-      held.leave();
-      await ingressAt(small);
-      await world.sleep(60_000);
-      assert.equal(keptBy(keeper), 21);
-      assert.ok(warnings.includes('WARN_LIMIT'));
-    },
-    [{}, { limits: { maxEntries: 5 } }, {}],
-  );
-});
+slow(
+  'a joiner without room for the kept entries does not wait for good, and their keeper goes on keeping them',
+  async () => {
+    await withTenant(
+      async (world, [keeper, small], held, warnings) => {
+        for (let at = 0; at < 20; at += 1) policies(held).set(`${at}`, 'v');
+        held.leave();
+        await ingressAt(small);
+        await world.sleep(60_000);
+        assert.equal(keptBy(keeper), 21);
+        assert.ok(warnings.includes('WARN_LIMIT'));
+      },
+      [{}, { limits: { maxEntries: 5 } }, {}],
+    );
+  },
+);
 
 slow(
   'a join in a large cluster gets the entries of a keeper whose leave it has missed',
@@ -940,26 +954,29 @@ test('a keeper of deletes alone offers them from its tables file after a restart
   );
 });
 
-test('a keeper delivers the deletes whose tombstones it has evicted, and passes on its record of them', async () => {
-  const config = { limits: { maxTombstones: 3 } };
-  for (const isPassedOn of [false, true])
-    await simulate({ seed: 1, nodes: 3, config }, async (world) => {
-      const [away, keeper, next] = [...world.nodes] as Hosts;
-      const stale = await away.db.joinNetwork('tenant');
-      const held = await keeper.db.joinNetwork('tenant');
-      const keys = Array.from({ length: 10 }, (_, at) => `grant-${at}`);
-      for (const key of ['ingress', ...keys]) policies(held).set(key, 'allow');
-      await held.flush();
-      world.partition([[away]]);
-      await world.sleep(15_000);
-      for (const key of keys) policies(held).delete(key);
-      held.leave();
-      if (isPassedOn) await next.db.joinNetwork('tenant');
-      await world.sleep(1_000);
-      world.heal();
-      await world.until(() => policies(stale).size === 1, { withinMs: 120_000 });
-    });
-});
+slow(
+  'a keeper delivers the deletes whose tombstones it has evicted, and passes on its record of them',
+  async () => {
+    const config = { limits: { maxTombstones: 3 } };
+    for (const isPassedOn of [false, true])
+      await simulate({ seed: 1, nodes: 3, config }, async (world) => {
+        const [away, keeper, next] = [...world.nodes] as Hosts;
+        const stale = await away.db.joinNetwork('tenant');
+        const held = await keeper.db.joinNetwork('tenant');
+        const keys = Array.from({ length: 10 }, (_, at) => `grant-${at}`);
+        for (const key of ['ingress', ...keys]) policies(held).set(key, 'allow');
+        await held.flush();
+        world.partition([[away]]);
+        await world.sleep(15_000);
+        for (const key of keys) policies(held).delete(key);
+        held.leave();
+        if (isPassedOn) await next.db.joinNetwork('tenant');
+        await world.sleep(1_000);
+        world.heal();
+        await world.until(() => policies(stale).size === 1, { withinMs: 120_000 });
+      });
+  },
+);
 
 // @shows limit-4
 test('the file of a node that was stopped during a removal brings the tenant back, once that is forgotten', async () => {

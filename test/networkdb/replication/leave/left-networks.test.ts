@@ -170,17 +170,20 @@ test("a keeper warns of a third member's write that the file lacks, although the
   });
 });
 
-test('a keeper warns of a write that was deposited with it after the member with the file had gone', async () => {
-  for (const afterMs of [0.5, 1, 1.5, 2, 2.5, 3])
-    await besideSaver(async (world, saver, keeper, writer) => {
-      for (const { network } of [keeper, saver]) network.leave();
-      await world.sleep(afterMs);
-      writer.lasting.set('order', 'paid');
-      writer.network.leave();
-      for (const { node } of [saver, writer, keeper]) await node.db.stop();
-      assert.ok(losses(keeper, writer).length > 0, `after ${afterMs} ms`);
-    });
-});
+slow(
+  'a keeper warns of a write that was deposited with it after the member with the file had gone',
+  async () => {
+    for (const afterMs of [0.5, 1, 1.5, 2, 2.5, 3])
+      await besideSaver(async (world, saver, keeper, writer) => {
+        for (const { network } of [keeper, saver]) network.leave();
+        await world.sleep(afterMs);
+        writer.lasting.set('order', 'paid');
+        writer.network.leave();
+        for (const { node } of [saver, writer, keeper]) await node.db.stop();
+        assert.ok(losses(keeper, writer).length > 0, `after ${afterMs} ms`);
+      });
+  },
+);
 
 test('a stop after a leave warns if the member with the file has gone without its last write', async () => {
   await simulate({ seed: 1 }, async (world) => {
@@ -315,27 +318,30 @@ slow('a member that restarts after a crash inherits the entries of a leave', asy
 });
 
 for (const forget of [false, true]) {
-  test(`while the last holder waits for a dead member, a worker that returns gets the entries ${forget ? 'never after a forget' : 'after a leave'}`, async () => {
-    for (const [beforeMs, afterMs] of [
-      [15_000, 0],
-      [100, 12_000],
-    ] as const) {
-      const run: Parameters<typeof withMembers>[1] = async (world, [holder, worker, dead]) => {
-        holder.lasting.set('plan', 'gold');
-        await holder.network.flush();
-        worker.network.leave({ forget });
-        await world.sleep(beforeMs);
-        world.partition([[dead.node]]);
-        holder.network.leave({ forget });
-        await world.sleep(afterMs);
-        const network = await worker.node.db.joinNetwork('prod', { waitForSync: false });
-        await world.sleep(31_000);
-        const plan = network.table('settings', utf8(), { lifetime: 'network' }).get('plan');
-        assert.deepEqual([plan, losses(holder)], forget ? [undefined, LOST] : ['gold', []]);
-      };
-      await withMembers(3, run, { suspicion: { mult: 20 } });
-    }
-  });
+  slow(
+    `while the last holder waits for a dead member, a worker that returns gets the entries ${forget ? 'never after a forget' : 'after a leave'}`,
+    async () => {
+      for (const [beforeMs, afterMs] of [
+        [15_000, 0],
+        [100, 12_000],
+      ] as const) {
+        const run: Parameters<typeof withMembers>[1] = async (world, [holder, worker, dead]) => {
+          holder.lasting.set('plan', 'gold');
+          await holder.network.flush();
+          worker.network.leave({ forget });
+          await world.sleep(beforeMs);
+          world.partition([[dead.node]]);
+          holder.network.leave({ forget });
+          await world.sleep(afterMs);
+          const network = await worker.node.db.joinNetwork('prod', { waitForSync: false });
+          await world.sleep(31_000);
+          const plan = network.table('settings', utf8(), { lifetime: 'network' }).get('plan');
+          assert.deepEqual([plan, losses(holder)], forget ? [undefined, LOST] : ['gold', []]);
+        };
+        await withMembers(3, run, { suspicion: { mult: 20 } });
+      }
+    },
+  );
 }
 
 // @shows joins-19

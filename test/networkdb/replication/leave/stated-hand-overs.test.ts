@@ -6,7 +6,7 @@ import type { Network } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { firstAndLast } from '../../../support/slow.ts';
+import { firstAndLast, slow } from '../../../support/slow.ts';
 
 const AT_ONCE = { waitForSync: false } as const;
 /** More than one item of a hand-over carries. */
@@ -84,30 +84,37 @@ test('a holder that joins again has its entries, although the heir has crashed',
 });
 
 // @shows joins-21
-test('a member that started alone and goes back to joining inherits the entries, however their holder goes', async () => {
-  for (const ending of ['leave', 'leave and stop', 'stop']) {
-    for (const isWriter of [true, false]) {
-      for (const latencyMs of firstAndLast([1, 10, 40])) {
-        await simulate({ nodes: 2, network: { latencyMs } }, async (world) => {
-          const [holder, other] = [world.node('n1'), world.node('n2')];
-          const held = await holder.db.joinNetwork('tenant');
-          const written = isWriter ? held : await other.db.joinNetwork('tenant');
-          settingsOf(written).set('plan', 'gold');
-          await written.flush();
-          await other.db.stop();
-          const { db } = await world.spawn({ join: false });
-          const heir = await db.joinNetwork('tenant');
-          await world.sleep(1_000);
-          const joined = db.join([holder.host]);
-          await world.until(() => held.peers().length > 1);
-          if (ending !== 'stop') held.leave();
-          if (ending !== 'leave') await holder.db.stop();
-          await joined;
-          await world.sleep(3_000);
-          const label = `${ending}, ${isWriter}, ${latencyMs} ms`;
-          assert.deepEqual([heir.standing, settingsOf(heir).get('plan')], ['ready', 'gold'], label);
-        });
+slow(
+  'a member that started alone and goes back to joining inherits the entries, however their holder goes',
+  async () => {
+    for (const ending of ['leave', 'leave and stop', 'stop']) {
+      for (const isWriter of [true, false]) {
+        for (const latencyMs of firstAndLast([1, 10, 40])) {
+          await simulate({ nodes: 2, network: { latencyMs } }, async (world) => {
+            const [holder, other] = [world.node('n1'), world.node('n2')];
+            const held = await holder.db.joinNetwork('tenant');
+            const written = isWriter ? held : await other.db.joinNetwork('tenant');
+            settingsOf(written).set('plan', 'gold');
+            await written.flush();
+            await other.db.stop();
+            const { db } = await world.spawn({ join: false });
+            const heir = await db.joinNetwork('tenant');
+            await world.sleep(1_000);
+            const joined = db.join([holder.host]);
+            await world.until(() => held.peers().length > 1);
+            if (ending !== 'stop') held.leave();
+            if (ending !== 'leave') await holder.db.stop();
+            await joined;
+            await world.sleep(3_000);
+            const label = `${ending}, ${isWriter}, ${latencyMs} ms`;
+            assert.deepEqual(
+              [heir.standing, settingsOf(heir).get('plan')],
+              ['ready', 'gold'],
+              label,
+            );
+          });
+        }
       }
     }
-  }
-});
+  },
+);

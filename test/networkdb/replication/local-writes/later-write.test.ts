@@ -35,7 +35,7 @@ async function assertLaterWins(disturb: (world: World) => Promise<void>): Promis
 }
 
 // @shows convergence-9
-test('the later write wins after many writes to other tables', async () => {
+slow('the later write wins after many writes to other tables', async () => {
   await assertLaterWins(async (world) => {
     const { db } = world.node('n3');
     const [flags, load] = [await flagsOf(db), db.network('prod')!.table('load', utf8())];
