@@ -30,6 +30,7 @@ import {
   encodeTableEvent,
   encodeWritesItem,
   GOSSIP_TYPE,
+  TableRunReader,
   wrapGossip,
   WRITES_KIND,
 } from '../../../src/codec/index.ts';
@@ -100,6 +101,7 @@ const bulkSyncs = [
       node: '',
       numbers: [1, 2 ** 32 - 1],
       readsBrotli: true,
+      readsRuns: true,
     },
     ...{ networks: Array.from({ length: 40 }, (_, i) => `net-${i}`), payload: new Uint8Array(0) },
   }),
@@ -176,6 +178,20 @@ export function tableTargets(): FuzzTarget[] {
     { name: 'join note', seeds: networkEvents, run: decodeJoinNote },
     { name: 'network event', seeds: networkEvents, run: decodeNetworkEvent },
     { name: 'table event', seeds: tableEvents, run: decodeTableEvent },
+    {
+      name: 'run of table events',
+      seeds: [0, 9].map((serial) => {
+        const event = { ...lasting, network: 'prod', value: utf8('v'), residualReapSeconds: 0 };
+        const first = encodeTableEvent({ ...event, serial });
+        const follower = [5, ...(serial > 0 ? [2] : []), 1, 0x6b, 1, 0x76];
+        return Uint8Array.of(first.length, ...first, ...follower, ...follower);
+      }),
+      run: (data) => {
+        const run = new TableRunReader(data);
+        while (run.next() > 0) run.event.encoded();
+        return run.event.toEvent();
+      },
+    },
     {
       name: 'network push/pull',
       seeds: [pushPull, withFailedMember],

@@ -18,6 +18,8 @@ export const SECOND_CHUNK_BYTES = 262_144;
 const MIN_CHUNK_BYTES = 16_384;
 /** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs about three round trips. */
 const MAX_CHUNK_BYTES = 4_194_304;
+/** How many times larger than the last one a chunk may be. For a distant member, each chunk waits for a handshake. */
+const GROWTH = { near: 2, distant: 8 };
 
 /** A chunk that takes more than this share of `bulkSyncTimeoutMs` is slow. */
 const SLOW_SHARE = 1 / 12;
@@ -48,9 +50,10 @@ export class ChunkPace {
   }
 
   /** Returns the size of the next chunk: the most that should not be slow, as far as chunks may grow. */
-  nextBytes(lastBytes: number, tookMs: number): number {
+  nextBytes(lastBytes: number, tookMs: number, distance: keyof typeof GROWTH): number {
+    const grownBytes = Math.max(GROWTH[distance] * lastBytes, SECOND_CHUNK_BYTES);
     const fittingBytes = Math.floor((lastBytes * this.#slowMs) / Math.max(1, tookMs));
-    return this.#bounded(Math.min(fittingBytes, Math.max(2 * lastBytes, SECOND_CHUNK_BYTES)));
+    return this.#bounded(Math.min(fittingBytes, grownBytes));
   }
 
   /** Notes how long a chunk took to arrive or to fail. @param answerCount - how many answers are running */
