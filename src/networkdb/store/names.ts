@@ -8,13 +8,16 @@ import { StateError, utf8Length } from '../../runtime/index.ts';
 /** The kind of name, which determines its size limit. */
 export type NameKind = 'network' | 'table' | 'channel' | 'service' | 'key';
 
+const MAX_KEY_BYTES = 1_024;
+const MAX_OTHER_BYTES = 255;
+
 /** Maximum UTF-8 size of each kind of name. */
 export const MAX_NAME_BYTES: Readonly<Record<NameKind, number>> = Object.freeze({
-  network: 255,
-  table: 255,
-  channel: 255,
-  service: 255,
-  key: 1024,
+  network: MAX_OTHER_BYTES,
+  table: MAX_OTHER_BYTES,
+  channel: MAX_OTHER_BYTES,
+  service: MAX_OTHER_BYTES,
+  key: MAX_KEY_BYTES,
 });
 
 /** Whether a received name is valid. */
@@ -40,7 +43,8 @@ export function checkName(kind: NameKind, name: string, allowSlash = true): void
 
 function problemOf(kind: NameKind, name: string, allowSlash = true): string | null {
   if (name.length === 0) return 'must not be empty';
-  const limitBytes = MAX_NAME_BYTES[kind];
+  // Each received entry comes here three times, and a lookup by a changing name is slow.
+  const limitBytes = kind === 'key' ? MAX_KEY_BYTES : MAX_OTHER_BYTES;
   // A UTF-16 unit takes at most three bytes, so most names need no byte count.
   if (name.length * 3 > limitBytes && utf8Length(name) > limitBytes) {
     return `must have at most ${limitBytes} bytes`;

@@ -10,7 +10,8 @@ import { commonLength, comparesNatively, compareText, rankAt } from './text-orde
  * Shape. A leaf is any object that holds its whole key. A branch holds the number of the first bit in which the keys
  * below it differ. Each character of a key contributes 32 bits: its rank in the sort order (`rankAt`). A small subtree
  * is a bucket: an array of leaves, which takes a quarter of the memory of branches, and is faster to walk. A write
- * appends its leaf, and the first reader that needs the order sorts it in. Many tables never have such a reader.
+ * appends its leaf, and the first reader that needs the order sorts it in. Many tables never have such a reader. For
+ * the same reason a bucket is split late: by the first search that meets it, or when it is far too large.
  *
  *                 (a bit of character 3)
  *                  /                \
@@ -41,52 +42,64 @@ export interface RadixRange {
   readonly reverse?: boolean | undefined;
 }
 
-type Node<L> = Bucket<L> | Branch<L>;
-
-interface Bucket<L> {
-  /** Only the root can be empty. */
-  readonly leaves: L[];
+/** A bucket or a branch. Both have one shape, so that a bucket can become a branch wherever it is linked. */
+interface Node<L> {
+  /** For a branch, the bit that divides its keys. For a bucket, a bit before which all its keys are equal. */
+  bit: number;
+  /** `low` holds the keys in which `bit` is clear, and `high` those in which it is set. Null in a bucket. */
+  low: Node<L> | null;
+  high: Node<L> | null;
+  /** Empty in a branch. Of the buckets, only the root can be empty. */
+  leaves: L[];
   /** How many of the first leaves are known to be in order. */
   sortedCount: number;
   readonly generation: number;
 }
 
-interface Branch<L> {
-  readonly bit: number;
-  /** `low` holds the keys in which `bit` is clear, and `high` those in which it is set. */
+type Bucket<L> = Node<L>;
+
+interface Branch<L> extends Node<L> {
   low: Node<L>;
   high: Node<L>;
-  readonly generation: number;
 }
 
 /**
- * A bucket splits when it has more leaves than this. Two sibling buckets merge when together they have at most half as
- * many.
+ * A bucket with more leaves than this splits before it is searched or copied. Two sibling buckets merge when together
+ * they have at most half as many.
  */
 const MAX_BUCKET = 64;
+
+/** Until then, a bucket may grow to this size. So few buckets stay in the processor's cache while a table is filled. */
+const MAX_UNREAD_BUCKET = 1_024;
+
+/** The leaves of every branch. */
+const NO_LEAVES: never[] = [];
 
 /** The result of `firstDifference` for equal keys: a bit number beyond the end of every key. */
 const NO_DIFFERENCE = 2 ** 29;
 
 function branch<L>(bit: number, low: Node<L>, high: Node<L>, generation: number): Branch<L> {
-  return { bit, low, high, generation };
+  return { bit, low, high, leaves: NO_LEAVES, sortedCount: 0, generation };
 }
 
-function bucketOf<L>(leaves: L[], sortedCount: number, generation: number): Bucket<L> {
-  return { leaves, sortedCount, generation };
+function bucketOf<L>(leaves: L[], sortedCount: number, generation: number, bit = 0): Bucket<L> {
+  return { bit, low: null, high: null, leaves, sortedCount, generation };
 }
 
-function isBranch<L>(node: Node<L>): node is Branch<L> {
-  return 'bit' in node;
+/** Whether a search must go further down. A bucket with more than `most` leaves becomes a branch first. */
+function isBranch<L extends Keyed>(node: Node<L>, most = MAX_BUCKET): node is Branch<L> {
+  if (node.low !== null) return true;
+  if (node.leaves.length <= most) return false;
+  split(node);
+  return true;
 }
 
 function isSet(key: string, bit: number): boolean {
   return rankAt(key, bit >> 5) << (bit & 31) < 0;
 }
 
-/** @param sharedBits - how many leading bits are known to be equal */
-function firstDifference(a: string, b: string, sharedBits = 0): number {
-  const at = commonLength(a, b, sharedBits >> 5);
+function firstDifference(a: string, b: string): number {
+  const at = commonLength(a, b);
   const difference = rankAt(a, at) ^ rankAt(b, at);
   return difference === 0 ? NO_DIFFERENCE : 32 * at + Math.clz32(difference);
 }
@@ -103,7 +116,7 @@ function link<L, N extends Node<L>>(parent: Branch<L>, key: string, child: N): N
 }
 
 /** The bucket whose leaves share the most leading bits with a key. */
-function nearest<L>(root: Node<L>, key: string): Bucket<L> {
+function nearest<L extends Keyed>(root: Node<L>, key: string): Bucket<L> {
   let node = root;
   while (isBranch(node)) node = childFor(node, key);
   return node;
@@ -168,22 +181,35 @@ function subtreesFrom<L extends Keyed>(root: Node<L>, start: string, reverse: bo
   return subtrees;
 }
 
-function split<L extends Keyed>({ leaves, generation }: Bucket<L>, sharedBits: number): Branch<L> {
+/** Turns a bucket into a branch. Snapshots that share it cannot tell, because it keeps its keys. */
+function split<L extends Keyed>(bucket: Bucket<L>): void {
+  const { leaves, generation } = bucket;
   const first = (leaves[0] as L).key;
-  let bit = NO_DIFFERENCE;
-  for (const { key } of leaves) bit = Math.min(bit, firstDifference(first, key, sharedBits));
-  const [low, high] = [bucketOf<L>([], 0, generation), bucketOf<L>([], 0, generation)];
+  // Compare one character of all keys at a time. No step then waits for another, so their cache misses overlap.
+  let at = (bucket.bit >> 5) - 1;
+  let differences = 0;
+  while (differences === 0) {
+    at += 1;
+    const rank = rankAt(first, at);
+    for (const { key } of leaves) differences |= rank ^ rankAt(key, at);
+  }
+  const bit = 32 * at + Math.clz32(differences);
+  const low = bucketOf<L>([], 0, generation, bit);
+  const high = bucketOf<L>([], 0, generation, bit);
   for (const leaf of leaves) (isSet(leaf.key, bit) ? high : low).leaves.push(leaf);
-  return branch(bit, low, high, generation);
+  Object.assign(bucket, branch(bit, low, high, generation));
 }
 
 /** The node that can replace a branch now that one of its buckets has shrunk, if there is one. */
-function merge<L>({ low, high, generation }: Branch<L>, shrunk: Bucket<L>): Node<L> | undefined {
+function merge<L extends Keyed>(
+  { bit, low, high, generation }: Branch<L>,
+  shrunk: Bucket<L>,
+): Node<L> | undefined {
   const sibling = shrunk === low ? high : low;
   if (shrunk.leaves.length === 0) return sibling;
   if (isBranch(sibling) || shrunk.leaves.length + sibling.leaves.length > MAX_BUCKET / 2)
     return undefined;
-  return bucketOf(sibling.leaves.concat(shrunk.leaves), sibling.sortedCount, generation);
+  return bucketOf(sibling.leaves.concat(shrunk.leaves), sibling.sortedCount, generation, bit);
 }
 
 /** The tree as it was when the snapshot was taken; later writes never show in it. */
@@ -236,7 +262,7 @@ export class RadixTree<L extends Keyed> {
 
   get isEmpty(): boolean {
     const root = this.#head.low;
-    return !isBranch(root) && root.leaves.length === 0;
+    return root.low === null && root.leaves.length === 0;
   }
 
   get(key: string): L | undefined {
@@ -247,7 +273,8 @@ export class RadixTree<L extends Keyed> {
   set(leaf: L): L | undefined {
     const { key } = leaf;
     const replaced = this.#index.set(leaf);
-    const parent = this.#mutableAbove(key, NO_DIFFERENCE);
+    const most = replaced === undefined ? MAX_UNREAD_BUCKET : MAX_BUCKET;
+    const parent = this.#mutableAbove(key, NO_DIFFERENCE, most);
     const bucket = this.#mutableBucket(parent, key);
     const { leaves } = bucket;
     if (replaced !== undefined) {
@@ -256,7 +283,10 @@ export class RadixTree<L extends Keyed> {
     }
     const bit = firstDifference(key, leaves[0]?.key ?? key);
     if (bit < parent.bit) this.#branchOff(leaf, bit);
-    else if (leaves.push(leaf) > MAX_BUCKET) link(parent, key, split(bucket, parent.bit));
+    else {
+      leaves.push(leaf);
+      bucket.bit = Math.min(bucket.bit, bit);
+    }
     return undefined;
   }
 
@@ -289,27 +319,39 @@ export class RadixTree<L extends Keyed> {
     const parent = this.#mutableAbove(key, bit);
     const others = childFor(parent, key);
     const fork = link(parent, key, branch(bit, others, others, this.#generation));
-    link(fork, key, bucketOf([leaf], 1, this.#generation));
+    link(fork, key, bucketOf([leaf], 1, this.#generation, bit));
   }
 
   /** @param parent - the last branch on the key's path, already mutable */
   #mutableBucket(parent: Branch<L>, key: string): Bucket<L> {
-    const bucket = childFor(parent, key) as Bucket<L>;
+    const bucket = childFor(parent, key);
     if (bucket.generation === this.#generation) return bucket;
-    return link(parent, key, bucketOf(bucket.leaves.slice(), bucket.sortedCount, this.#generation));
+    return link(
+      parent,
+      key,
+      bucketOf(bucket.leaves.slice(), bucket.sortedCount, this.#generation, bucket.bit),
+    );
   }
 
-  /** Makes the branches on a key's path mutable, as far as they come before `bit`. @returns the last of them */
-  #mutableAbove(key: string, bit: number): Branch<L> {
+  /**
+   * Makes the branches on a key's path mutable, as far as they come before `bit`.
+   *
+   * @param most - the most leaves in the bucket at the path's end, unless that must be copied
+   * @returns the last of the branches
+   */
+  #mutableAbove(key: string, bit: number, most = MAX_BUCKET): Branch<L> {
     this.#snapshot = null;
     let parent = this.#head;
     let node = parent.low;
-    while (isBranch(node) && node.bit < bit) {
-      if (node.generation !== this.#generation) {
-        node = link(parent, key, branch(node.bit, node.low, node.high, this.#generation));
-      }
-      parent = node;
-      node = childFor(node, key);
+    while (
+      isBranch(node, node.generation === this.#generation ? most : MAX_BUCKET) &&
+      node.bit < bit
+    ) {
+      parent =
+        node.generation === this.#generation
+          ? node
+          : link(parent, key, branch(node.bit, node.low, node.high, this.#generation));
+      node = childFor(parent, key);
     }
     return parent;
   }

@@ -1,5 +1,5 @@
 import type { Keyspace } from '../../codec/index.ts';
-import { utf8Length } from '../../runtime/index.ts';
+import { textBytes } from '../../codec/index.ts';
 import type { StoredEntry } from './entry.ts';
 import { tally } from './map-keys.ts';
 import { keyspacesOf } from './keyspaces.ts';
@@ -12,7 +12,7 @@ import { keyspacesOf } from './keyspaces.ts';
 
 /** The size of an entry, as `limits.maxBytes` and the statistics count it. */
 export function entryBytes(key: string, valueBytes: number): number {
-  return utf8Length(key) + valueBytes;
+  return textBytes(key) + valueBytes;
 }
 
 /** Counts the bytes of the keys and values in a store. */

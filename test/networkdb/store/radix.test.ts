@@ -189,6 +189,23 @@ test('a tree of many buckets keeps its order and its snapshots while it grows an
   );
 });
 
+test('a tree that nobody has read yet answers searches, writes and deletes alike', () => {
+  const keys = Array.from({ length: 2_500 }, (_, at) => `user/${(at * 7) % 2_500}`);
+  const tree = treeOf(...keys.slice(0, 900));
+  const early = tree.snapshot();
+  for (const key of [...keys.slice(900), 'room', 'user/']) put(tree, key, key);
+  assert.equal(put(tree, 'user/2499', 'new'), 'value of user/2499');
+  assert.equal(tree.delete('user/7')?.value, 'value of user/7');
+  assert.equal(early.get('user/7')?.value, 'value of user/7');
+  const all = [...keys.filter((key) => key !== 'user/7'), 'room', 'user/'].sort();
+  assert.deepEqual(
+    keysOf(tree, 'user/24'),
+    all.filter((key) => key.startsWith('user/24')),
+  );
+  assert.deepEqual(keysOf(tree), all);
+  assert.deepEqual(keysOf(early), keys.slice(0, 900).sort());
+});
+
 slow('a chain of thousands of nested prefixes is iterated without recursion', () => {
   const count = 12_000;
   const tree = new RadixTree<Pair<number>>();
