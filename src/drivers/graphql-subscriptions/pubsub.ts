@@ -1,7 +1,7 @@
 import { PubSubEngine } from 'graphql-subscriptions';
 
 import type { Channel, Network, TableCodec } from '../../networkdb/index.ts';
-import { json } from '../../networkdb/index.ts';
+import { lossyJson } from '../../networkdb/index.ts';
 import { checkFields, checkNetwork, StateError } from '../../runtime/index.ts';
 import { PayloadIterator } from './payload-iterator.ts';
 
@@ -39,12 +39,12 @@ export class NetworkPubSub extends PubSubEngine {
 
   /**
    * @param name - of the channel. Engines with the same name on one network hear each other
-   * @param codec - of the payloads
+   * @param codec - of the payloads. Without one, they are written with `JSON.stringify`
    */
   constructor(
     network: Network,
     name = 'graphql',
-    codec: TableCodec<unknown> = json(),
+    codec: TableCodec<unknown> = lossyJson(),
     options: NetworkPubSubOptions = {},
   ) {
     super();

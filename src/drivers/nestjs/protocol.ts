@@ -1,5 +1,5 @@
 import type { Channel, Network, Service, Table } from '../../networkdb/index.ts';
-import { json, utf8 } from '../../networkdb/index.ts';
+import { json, lossyJson, utf8 } from '../../networkdb/index.ts';
 import { nodeDigest } from '../../runtime/node/index.ts';
 import { utf8Length } from '../../runtime/index.ts';
 
@@ -41,7 +41,7 @@ export interface Listing {
 export const CALL_MS: number = 30 * 86_400_000;
 const MAX_SERVICE_BYTES = 255;
 const LISTENER = '-on';
-const REQUESTS = { request: json<Request>(), reply: utf8() };
+const REQUESTS = { request: lossyJson<Request>(), reply: utf8() };
 
 export const keyOf = (pattern: string, server = ''): string =>
   `${encodeURIComponent(pattern)} ${server}`;
@@ -81,7 +81,7 @@ export class Protocol {
 
   constructor(network: Network, name: string) {
     this.network = network;
-    this.events = network.channel(name, json<Event>(), { route: 'watchers', onSlow: 'drop' });
+    this.events = network.channel(name, lossyJson<Event>(), { route: 'watchers', onSlow: 'drop' });
     this.servers = network.table(name, utf8(), { ttlMs: Infinity });
   }
 

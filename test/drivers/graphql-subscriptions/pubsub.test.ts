@@ -116,3 +116,12 @@ test('a GraphQL iterator subscribes when it is first read, keeps unread payloads
     await assert.rejects(refused.next(), { code: 'ERR_ARGUMENT_INVALID' });
     assert.equal(unsubscribed.callCount(), 4);
   }));
+
+test('a GraphQL payload with NaN or an error arrives as it does through Redis', () =>
+  withPair(async (a, b, world) => {
+    const payloads: unknown[] = [];
+    await new NetworkPubSub(a).subscribe('news', (payload) => payloads.push(payload));
+    await new NetworkPubSub(b).publish('news', { mean: NaN, error: new Error('declined') });
+    await world.sleep(100);
+    assert.deepEqual(payloads, [{ mean: null, error: {} }]);
+  }));

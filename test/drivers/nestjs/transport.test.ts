@@ -287,3 +287,16 @@ slow('a frozen member of another program gets none of the first requests of a Ne
     assert.deepEqual(await load(scene), { b: 100, c: 100 });
   }),
 );
+
+slow('a Nest event or request with NaN or an error arrives as it does through Redis', () =>
+  play(2, async ({ world, client, ran, listen }) => {
+    await listen(1, 'b');
+    await world.sleep(500);
+    const data = { mean: NaN, error: new Error('declined') };
+    const answers: unknown[] = [];
+    client.send('who', data).subscribe((answer) => answers.push(answer));
+    client.emit('who', data);
+    await world.sleep(500);
+    assert.deepEqual([answers, ran], [['b'], ['who', 'who']]);
+  }),
+);
