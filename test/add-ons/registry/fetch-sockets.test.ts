@@ -124,3 +124,34 @@ test("a tracer's headers replace those of a forwarded request, which stay if it 
     assert.deepEqual(sent, [expected, expected]);
   }
 });
+
+test('an upload gets the answer of an instance that refuses it and closes', async () => {
+  const chunk = new Uint8Array(MB / 16);
+  let sendMore = (): void => undefined;
+  const body = new ReadableStream<Uint8Array>({
+    start: (it) => (sendMore = () => it.enqueue(chunk))(),
+  });
+  // The next write comes before the client has polled for the answer.
+  const server = createTcpServer((socket) =>
+    socket.once('data', () =>
+      socket.write('HTTP/1.1 413 Too Large\r\ncontent-length: 4\r\n\r\nless', () => {
+        socket.resetAndDestroy();
+        sendMore();
+      }),
+    ),
+  );
+  const outcome = await tryOn(server, 'http', { method: 'POST', body });
+  const response = await outcome.take(NO_BODY);
+  assert.deepEqual([response.status, await response.text()], [413, 'less']);
+});
+
+test('a body arrives whole although the forwarded headers have another length', async () => {
+  for (const headers of [{ 'Content-Length': '2' }, new Headers({ 'content-length': '20' })]) {
+    const server = createServer((request, response) =>
+      request.pipe(response.setHeader('connection', 'close')),
+    );
+    const signal = AbortSignal.timeout(20_000);
+    const outcome = await tryOn(server, 'http', { method: 'POST', body: 'grown', headers, signal });
+    assert.equal(await (await outcome.take(NO_BODY)).text(), 'grown');
+  }
+});
