@@ -72,6 +72,23 @@ slow('calls begin in order, and no faster than their replies leave', async () =>
   });
 });
 
+for (const [count, outcome] of [
+  [4, 'sends its replies'],
+  [12, 'names the callers whose replies it gives up'],
+] as const)
+  slow(`a stop on a slow uplink ${outcome}`, async () => {
+    await withService(async ({ caller, server, warnings, world }) => {
+      server.serve(() => IMAGE);
+      world.network.setBandwidth(world.node('n2').host, 300_000);
+      const calls = burst(caller, count);
+      await world.sleep(500);
+      await world.node('n2').db.stop();
+      const isLost = (await failuresOf(calls)).length > 0;
+      const isNamed = warnings.some((it) => /^n2 WARN_LIMIT .* before all its replies/.test(it));
+      assert.deepEqual([isLost, isNamed], [count === 12, count === 12]);
+    });
+  });
+
 test('a small call passes the large replies of its service', async () => {
   await withService(async ({ caller, server, world }) => {
     world.network.setBandwidth(world.node('n2').host, 5 * MIB);
