@@ -2,6 +2,7 @@ import type { Command } from '../../testkit/report/command.ts';
 import { numberOf } from '../../testkit/report/command.ts';
 import { WAYS } from '../key-orders/model.ts';
 import { searchKeyOrders } from '../key-orders/search.ts';
+import { searchVisits } from '../key-orders/visits.ts';
 
 /** Checks the invariants of the key table in every order of events. */
 export const keyOrders: Command = {
@@ -9,16 +10,22 @@ export const keyOrders: Command = {
   summary: 'checks a change of key in every order of steps, rotations, restarts and lost messages',
   help: `  --members N     members of the cluster, 2 or 3; default 2
   --depth N       most events between the operator's steps, default 4
+  --mixed         one of the members runs release 2.0
 
 Each further event takes about five times as long.
 `,
-  options: { members: { type: 'string' }, depth: { type: 'string' } },
+  options: { members: { type: 'string' }, depth: { type: 'string' }, mixed: { type: 'boolean' } },
   run: async (values) => {
     const members = numberOf(values, 'members', 2, { min: 2, max: 3 });
     const depth = numberOf(values, 'depth', 4, { min: 0, max: 12 });
     let hasFailed = false;
-    for (const way of WAYS) {
-      const { failures, states } = searchKeyOrders({ way, members, depth });
+    const search = { members, depth, withRelease2: values['mixed'] === true };
+    for (const way of [...WAYS, 'visits'] as const) {
+      // The visitor is one of the members.
+      const { failures, states } =
+        way === 'visits'
+          ? searchVisits({ ...search, members: members - 1 })
+          : searchKeyOrders({ ...search, way });
       process.stdout.write(`${way}: ${states} states, ${failures.length} failed\n`);
       for (const problem of new Set(failures.map((failure) => failure.problem))) {
         const { events, state } = failures.find((failure) => failure.problem === problem)!;

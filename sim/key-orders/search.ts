@@ -24,7 +24,7 @@ import { Model, named, Violation } from './model.ts';
  *
  * Every other message is lost. From each state, the search then lets all messages arrive, and checks the result.
  *
- * It leaves out messages that arrive late, rollbacks, rotations to a given key, members of earlier releases, and a
+ * It leaves out messages that arrive late, rollbacks, rotations to a given key (but see `visits.ts`), and a
  * thief that does more than record traffic and ask. The campaign and `test/cluster/keys/` sample those.
  */
 
@@ -34,6 +34,8 @@ export interface Search {
   readonly members: number;
   readonly depth: number;
   readonly rules?: Rules;
+  /** Whether one of the members runs release 2.0. */
+  readonly withRelease2?: boolean;
 }
 
 /** An order of events that breaks an invariant. */
@@ -58,10 +60,31 @@ interface Visit {
   readonly events: readonly string[];
 }
 
-type Event = readonly [name: string, act: (model: Model) => unknown];
+export type Event = readonly [name: string, act: (model: Model) => unknown];
 
-/** Runs a search, breadth first. */
-export function searchKeyOrders({ depth, members, rules, way }: Search): Findings {
+/** What can happen in a state, and what must hold in it. */
+interface Space {
+  /** The events that do not count towards the depth. */
+  freeEvents(model: Model): Event[];
+  events(model: Model): Event[];
+  /** Gets a copy of the state. @throws Violation */
+  check(model: Model): void;
+}
+
+/** Searches the orders of the three steps. */
+export function searchKeyOrders({ depth, members, rules, way, withRelease2 }: Search): Findings {
+  const start = new Model(way, members, rules, withRelease2);
+  const space = { freeEvents: stepsIn, events: eventsOf, check: checkAtRest };
+  return explore(start, [['start', () => null]], depth, space);
+}
+
+/** Runs a search, breadth first. @param roots - the first events */
+export function explore(
+  start: Model,
+  roots: readonly Event[],
+  depth: number,
+  space: Space,
+): Findings {
   const seen = new Set<string>();
   const failures: Failure[] = [];
   let thefts = 0;
@@ -77,8 +100,7 @@ export function searchKeyOrders({ depth, members, rules, way }: Search): Finding
       seen.add(id);
       if (model.finishedStep === 3 && model.stolen.length > 1) thefts += 1;
       latest = model.copy();
-      calm(latest);
-      checkAtRest(latest);
+      space.check(latest);
       return [{ model, events }];
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
@@ -87,19 +109,22 @@ export function searchKeyOrders({ depth, members, rules, way }: Search): Finding
     }
   };
 
-  let layer = visit({ model: new Model(way, members, rules), events: [] }, ['start', () => null]);
+  let layer = roots.flatMap((root) => visit({ model: start, events: [] }, root));
   for (let used = 0; used <= depth; used += 1) {
-    // Steps do not count towards the depth, so their results join the layer that is being walked.
+    // The results of free events join the layer that is being walked.
     for (const from of layer)
-      layer.push(...stepsIn(from.model).flatMap((step) => visit(from, step)));
+      layer.push(...space.freeEvents(from.model).flatMap((step) => visit(from, step)));
     if (used < depth)
-      layer = layer.flatMap((from) => eventsIn(from.model).flatMap((event) => visit(from, event)));
+      layer = layer.flatMap((from) =>
+        space.events(from.model).flatMap((event) => visit(from, event)),
+      );
   }
   return { states: seen.size, thefts, failures };
 }
 
 /** Checks invariants 3 and 4, that rotations end, and that a revocation which one member remembers holds at all. */
 function checkAtRest(model: Model): void {
+  calm(model);
   const { finishedStep, indexes, stolen } = model;
   const isHalfDone = indexes.some((at) => model.stepOf(at) > finishedStep);
   const all = indexes.map((at) => model.keysOf(at));
@@ -124,7 +149,8 @@ function stepsIn(model: Model): Event[] {
     .map((at) => [`m${at} takes step ${model.finishedStep + 1}`, (next) => next.step(at)]);
 }
 
-function eventsIn(model: Model): Event[] {
+/** Every event that can happen in a state, except for the operator's steps. */
+export function eventsOf(model: Model): Event[] {
   const events: Event[] = [['all messages arrive', calm]];
   for (const at of model.indexes) {
     const keys = model.keysOf(at);

@@ -5,12 +5,14 @@ import { calm, sendStep, stepSeals } from '../../sim/key-orders/exchanges.ts';
 import type { Rules, Way } from '../../sim/key-orders/model.ts';
 import { Model, named, WAYS } from '../../sim/key-orders/model.ts';
 import { searchKeyOrders } from '../../sim/key-orders/search.ts';
+import { nextKeysOfRelease2 } from '../../sim/key-orders/v2/rules.ts';
+import { searchVisits } from '../../sim/key-orders/visits.ts';
 import { usableKeys } from '../../src/cluster/key-state/state.ts';
 import { nextKeys } from '../../src/cluster/key-state/next-keys.ts';
 import { slow } from '../support/slow.ts';
 
-function assertHolds(way: Way, members: number, depth: number): void {
-  const { failures, thefts } = searchKeyOrders({ way, members, depth });
+function assertHolds(way: Way, members: number, depth: number, withRelease2 = false): void {
+  const { failures, thefts } = searchKeyOrders({ way, members, depth, withRelease2 });
   assert.deepEqual(failures.slice(0, 1), [], way);
   assert.ok(thefts > 0, 'the thief should have got a rotated key');
 }
@@ -26,11 +28,25 @@ slow('three members keep the invariants of the key table in every order, to dept
   for (const way of WAYS) assertHolds(way, 3, 1);
 });
 
+slow('a member of 2.0 and one of today keep them too, to depth 2', () => {
+  for (const way of WAYS) assertHolds(way, 2, 2, true);
+});
+
+slow('a visitor with any list undoes no rotation, and leaves no stolen key in use', () => {
+  for (const withRelease2 of [false, true])
+    assert.deepEqual(searchVisits({ members: 1, depth: 2, withRelease2 }).failures.slice(0, 1), []);
+});
+
+slow('the search notices that a visitor of 2.0 undoes a rotation', () => {
+  const { failures } = searchVisits({ members: 1, depth: 1, rules: nextKeysOfRelease2 });
+  assert.match(failures.map(({ problem }) => problem).join(), /has undone a rotation/);
+});
+
 const skipping = (type: string): Rules => {
   return (keys, event, moment) => (event.type === type ? { keys } : nextKeys(keys, event, moment));
 };
 
-const BROKEN: readonly (readonly [Way, RegExp, Rules])[] = [
+const BROKEN: readonly (readonly [Way, RegExp, Rules, withRelease2?: true])[] = [
   ['environment', /key of the thief is in use/, skipping('retire')],
   [
     'environment',
@@ -39,6 +55,7 @@ const BROKEN: readonly (readonly [Way, RegExp, Rules])[] = [
       const outcome = nextKeys(keys, event, moment);
       return { ...outcome, keys: { ...outcome.keys, narrow: [] } };
     },
+    true,
   ],
   ['environment', /cannot talk/, skipping('answer')],
   [
@@ -53,9 +70,9 @@ const BROKEN: readonly (readonly [Way, RegExp, Rules])[] = [
   ],
 ];
 
-for (const [way, problem, rules] of BROKEN) {
+for (const [way, problem, rules, withRelease2 = false] of BROKEN) {
   test(`the search notices broken rules: ${problem.source}`, () => {
-    const { failures } = searchKeyOrders({ way, members: 2, depth: 2, rules });
+    const { failures } = searchKeyOrders({ way, members: 2, depth: 2, rules, withRelease2 });
     assert.match(failures.map((failure) => failure.problem).join(), problem);
   });
 }

@@ -1,10 +1,23 @@
+import { nextKeysOfRelease2 } from '../../sim/key-orders/v2/rules.ts';
 import type { RingKey } from '../../src/codec/index.ts';
-import { Keyring, ringKeyOf } from '../../src/codec/index.ts';
+import { ringKeyOf } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
-import { answersRequest, FIRST_REQUEST_TOKEN } from '../../src/cluster/key-state/key-message.ts';
-import { targetKey, operatorKeys, usableKeys } from '../../src/cluster/key-state/state.ts';
+import {
+  answersRequest,
+  FIRST_REQUEST_TOKEN,
+  isUnderWay,
+} from '../../src/cluster/key-state/key-message.ts';
+import type { KeyEvent, Outcome } from '../../src/cluster/key-state/next-keys.ts';
+import { keyMessageOf, storedOf } from '../../src/cluster/key-state/outgoing.ts';
+import {
+  decryptingKeys,
+  NO_KEYS,
+  NO_MOMENT,
+  targetKey,
+  operatorKeys,
+  usableKeys,
+} from '../../src/cluster/key-state/state.ts';
 import type { StoredKeys } from '../../src/cluster/key-state/stored-keys.ts';
-import { KeyStore } from '../../src/cluster/keys/key-store.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
 /*
@@ -31,45 +44,36 @@ const nameOf = (key: RingKey | string): string =>
 const listOf = (keys: readonly (RingKey | string)[]): string => keys.map(nameOf).join();
 
 class Member {
-  readonly store: KeyStore;
+  keys = NO_KEYS;
   readonly list: readonly RingKey[];
   memberCount = 3;
   /** What the member did besides changing its keys. */
   readonly #reactions: string[] = [];
-  readonly #keyring: Keyring;
 
-  constructor(configured: readonly RingKey[], saved: StoredKeys | null) {
-    const bytesOf = (keys: readonly RingKey[]) => keys.map(({ bytes }) => bytes);
-    const ignore = (): void => undefined;
-    this.#keyring = new Keyring(bytesOf(saved?.ring ?? configured), [32]);
-    const context = {
-      keyring: this.#keyring,
-      ports: { clock: { now: () => 0 }, logger: { info: ignore } },
-      warn: { keyReturned: ignore },
-      table: { memberCount: () => this.memberCount },
-    };
-    const observer = {
-      onChange: ignore,
-      onStep: ignore,
-      onNews: ignore,
-      onOlder: ignore,
-    };
-    const store = new KeyStore(
-      context as never,
-      { list: configured, isHandWritten: false, saved },
-      observer,
-    );
-    this.store = store;
-    this.list = configured;
+  constructor(list: readonly RingKey[], saved: StoredKeys | null) {
+    this.list = list;
+    this.apply({ type: 'start', list, isHandWritten: false, saved });
+  }
+
+  get stored(): StoredKeys {
+    return storedOf(this.keys, NO_MOMENT);
+  }
+
+  apply(event: KeyEvent): Outcome {
+    const { keys, memberCount } = this;
+    const outcome = nextKeysOfRelease2(keys, event, { ...NO_MOMENT, memberCount });
+    this.keys = outcome.keys;
+    return outcome;
   }
 
   /** Every key with which the member can seal or open a key message. */
   get sealingKeys(): readonly RingKey[] {
-    return usableKeys(this.store.keys).sort((a, b) => a.bytes[0]! - b.bytes[0]!);
+    return usableKeys(this.keys).sort((a, b) => a.bytes[0]! - b.bytes[0]!);
   }
 
   send(kind: KeyMessage['kind'], token: number, seal: RingKey): KeyMessage {
-    return this.store.message(kind, token, seal);
+    this.apply({ type: 'send', kind, seal });
+    return keyMessageOf(this.keys, { kind, seal, token }, NO_MOMENT);
   }
 
   hear(message: KeyMessage, seal: RingKey): void {
@@ -78,19 +82,19 @@ class Member {
     const key = this.sealingKeys.find(({ fingerprint }) => fingerprint === seal.fingerprint);
     if (key === undefined) return;
     const type = answersRequest(message) ? 'answer' : 'message';
-    const outcome = this.store.apply({ type, message, seal: key, isCommand: false });
+    const outcome = this.apply({ type, message, seal: key, isCommand: false });
     for (const [reaction, word] of REACTIONS) if (outcome[reaction]) this.#reactions.push(word);
   }
 
   describe(): string {
-    const { keys, stored } = this.store;
+    const { keys, stored } = this;
     const target = targetKey(keys);
     const { isByFile, isGiven, isRevoking, newKey, rotation, step } = stored.state;
     const sorted = (some: readonly (RingKey | string)[]): string => some.map(nameOf).sort().join();
     const revocations = [...stored.revocations].map(([key, count]) => `${nameOf(key)}:${count}`);
     const lists = {
       ring: listOf(stored.ring),
-      opens: sorted(this.#keyring.openers()),
+      opens: sorted(decryptingKeys(keys)),
       admits: sorted(stored.admitting),
       own: listOf(stored.own),
       added: sorted(stored.added),
@@ -116,28 +120,28 @@ export function walkKeys(seed: number, events: number): string[] {
   const members = [0, 1, 2].map(() => new Member([A], null));
   const unused = KEYS.slice(3);
 
-  const call = ({ store }: Member): string => {
+  const call = (member: Member): string => {
     const [type, key] = [pick(['add', 'use', 'remove', 'replace'] as const), pick([A, B, B, C])];
     const keys = [...new Set([key, ...pick(LISTS)])];
-    store.apply(type === 'replace' ? { type, keys } : { type, key });
+    member.apply(type === 'replace' ? { type, keys } : { type, key });
     return `${type} ${listOf(type === 'replace' ? keys : [key])}`;
   };
-  const rotate = ({ store }: Member): string => {
-    if (store.isRotating) {
+  const rotate = (member: Member): string => {
+    if (isUnderWay(member.keys.state)) {
       const name = pick(['advance', 'advance', 'advance', 'retire', 'stop'] as const);
-      if (name !== 'stop' || store.keys.state.step === 'added') store.apply({ type: name });
+      if (name !== 'stop' || member.keys.state.step === 'added') member.apply({ type: name });
       return name;
     }
     const source = pick(['random', 'random', 'random', 'user', 'retirement'] as const);
-    const given = source === 'user' ? pick([B, C]) : operatorKeys(store.keys)[0];
+    const given = source === 'user' ? pick([B, C]) : operatorKeys(member.keys)[0];
     const key = (source === 'random' ? unused.shift() : given) ?? C;
     const isRevoking = source !== 'retirement' && pick([false, false, true]);
-    store.apply({ type: 'begin', key, source, isRevoking });
+    member.apply({ type: 'begin', key, source, isRevoking });
     return `begin ${source} ${nameOf(key)}`;
   };
-  const restart = ({ list, store }: Member, at: number): string => {
-    const saved = pick([null, store.stored]);
-    const keys = saved === null ? pick(LISTS) : list;
+  const restart = (member: Member, at: number): string => {
+    const saved = pick([null, member.stored]);
+    const keys = saved === null ? pick(LISTS) : member.list;
     members[at] = new Member(keys, saved);
     return saved === null ? `start ${listOf(keys)}` : 'start from its state';
   };

@@ -12,6 +12,7 @@ import {
   isRevoked,
   isSameKey,
   isSendable,
+  isUnannounced,
   keysWith,
   namesOf,
   operatorKeys,
@@ -259,7 +260,17 @@ function learn(before: KeyState, { message }: PeerView): KeyState {
     [primary, other, ...admitting].some((each) => each?.bytes && equalBytes(each.bytes, key.bytes)),
   );
   keys = allowSending(keys, inMessage);
-  return inMessage.length > 0 ? takeExposure(keys, inventory) : keys;
+  return inMessage.length > 0 ? announceStep2(takeExposure(keys, inventory), inventory) : keys;
+}
+
+/**
+ * Announces our first key if a peer has it as a later one. The operator is then taking step 2, and the processes of step 3
+ * will fetch the rotated keys under that key.
+ */
+function announceStep2(keys: KeyState, { operatorKeys: theirs }: Inventory): KeyState {
+  const [first] = operatorKeys(keys);
+  if (first === undefined || theirs.indexOf(first.fingerprint) < 1) return keys;
+  return isUnannounced(keys, first) ? expose(keys, [first.fingerprint]) : keys;
 }
 
 /**

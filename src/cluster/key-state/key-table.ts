@@ -45,17 +45,20 @@
  *             other sendable key is exposed to the old and the new key from its start, so all of its holders know that
  *             step 3 ends it.
  *
- * Five rules reach beyond the one member or the one key that a row changes:
+ * Six rules reach beyond the one member or the one key that a row changes:
  *
  *   target key  While an operator moves a member to a new key (`targetKey()`), only the keys in the keyring admit.
  *   retirement  Once no member has a key to which the sendable keys are exposed, the members rotate back to the
  *               operator's first key, and drop or revoke all sendable keys (`retirementKey()`). So the rows `remove`
  *               and `unconfigure` can end other keys on all members, some seconds later.
- *   withholding During a change, a member sends a narrow key only under the operator's first key, an added key, the target
- *               key or a narrow key of the keyring (`isWithheld()`). If a process has none of those, the member rotates,
- *               and sends it the next key, which is not narrow. It is not enough to send the narrow key and record that it
- *               is exposed: the member could restart and forget that before it has told any other, and step 3 would then
- *               leave the key in use. A key that is own or added is not withheld.
+ *   withholding During a change, a member sends a narrow key only under the operator's first announced key, an added key,
+ *               the target key or a narrow key of the keyring (`isWithheld()`). If a process has none of those, the member
+ *               rotates, and sends it the next key, which is not narrow. It is not enough to send the narrow key and record
+ *               that it is exposed: the member could restart and forget that before it has told any other, and step 3 would
+ *               then leave the key in use. A key that is own or added is not withheld by this rule.
+ *   announcing  A process may start with an own key to which the sendable keys are not exposed (`isUnannounced()`). It sends
+ *               no key under that one, so its leave brings no retirement. It announces the key when it begins a rotation,
+ *               as for a process that has no other key, or when it finds that the operator is taking step 2 to it.
  *   dropping    A key that leaves one member's key file is only *dropped* there. It is revoked once a majority has answered
  *               a survey, and no member has it (`revokeDropped()`).
  *   relisting   An edit of the key file that brings a revoked key may be an earlier text that has arrived late. So the key
@@ -75,6 +78,7 @@
  *   3. Members that follow the procedure in `docs/run/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
  *      fetched admits or decrypts.
+ *   5. A process that comes and goes, and begins no rotation, ends no key, whatever its list.
  */
 
 /** The columns of the table. */

@@ -14,6 +14,7 @@ import {
   isSameKey,
   isSameList,
   isSendable,
+  isUnannounced,
   keysWith,
   MAX_COUNT,
   namesOf,
@@ -141,6 +142,15 @@ export function exposeTo(keys: KeyState, secret: readonly RingKey[]): KeyState {
   return hasReplacedFirstKey ? keys : expose(keys, namesOf(secret));
 }
 
+/** Notes that all our secret keys can fetch the key of a rotation that we begin. Each step tells the members so. */
+export function announceAll(keys: KeyState): KeyState {
+  const secret = without(operatorKeys(keys), keys.sendable);
+  const isNews = (key: RingKey): boolean =>
+    !keys.exposedTo.includes(key.fingerprint) || includesKey(keys.announcedHere, key);
+  const announcedHere = operatorKeys(keys).length > 1 ? secret.filter(isNews) : [];
+  return exposeTo({ ...keys, announcedHere }, secret);
+}
+
 /**
  * Notes that the sendable keys with these fingerprints were made outside a change of key (narrow). A key stays narrow
  * for as long as we have it.
@@ -194,7 +204,7 @@ function keepOperatorKey(keys: KeyState): KeyState {
 
 /**
  * Takes revoked keys out of the keyring, and forgets the sendable keys that are no longer in use. If there are new
- * sendable keys, it records that the operator's secret keys could fetch them.
+ * sendable keys, it records that the operator's secret keys could fetch them, except for the unannounced ones.
  */
 export function tidy(before: KeyState, changed: KeyState): KeyState {
   const target = targetKey(changed);
@@ -207,7 +217,8 @@ export function tidy(before: KeyState, changed: KeyState): KeyState {
   const exposedTo = sendable.length === 0 ? [] : changed.exposedTo;
   const keys = keepOperatorKey(markNarrow({ ...changed, ring, sendable, exposedTo }));
   if (without(changed.sendable, before.sendable).length === 0) return keys;
-  return exposeTo(keys, without(operatorKeys(keys), sendable));
+  const fetching = without(operatorKeys(keys), sendable).filter((key) => !isUnannounced(keys, key));
+  return exposeTo(keys, fetching);
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { KeyState, Moment } from './state.ts';
-import { isSendable } from './state.ts';
+import { isSendable, isUnannounced } from './state.ts';
 import { addToRing, exposeTo, settle } from './moves.ts';
 import type { KeyringCall } from './on-call.ts';
 import { onCall } from './on-call.ts';
@@ -13,6 +13,9 @@ import { advance, begin, retire, revokeDropped, stop } from './on-rotation.ts';
 import type { Start } from './on-start.ts';
 import { onStart } from './on-start.ts';
 import type { KeyMessage } from './key-message.ts';
+
+/** We are about to send a message that is encrypted with the key `seal`. */
+type Sending = Readonly<{ type: 'send'; kind: KeyMessage['kind']; seal: RingKey }>;
 
 /** Everything that can change a member's keys. */
 export type KeyEvent =
@@ -39,8 +42,7 @@ export type KeyEvent =
   | ({ readonly type: 'message' } & Heard)
   /** The answer to one of our open requests for the current key arrives. */
   | ({ readonly type: 'answer' } & Heard)
-  /** We are about to send a message that is encrypted with the key `seal`. */
-  | { readonly type: 'send'; readonly kind: KeyMessage['kind']; readonly seal: RingKey }
+  | Sending
   /** A peer has refused us, because it encrypts with one of the operator's keys that we no longer decrypt with. */
   | { readonly type: 'refused'; readonly lacking: RingKey };
 
@@ -84,14 +86,19 @@ export function nextKeys(keys: KeyState, event: KeyEvent, moment: Moment): Outco
       const outcome = hear(returnToFirstKey(keys, event, moment), event, moment);
       return { ...outcome, keys: takeMissedStep(keys, outcome.keys) };
     }
-    case 'send': {
-      const counted = { ...keys, members: Math.max(keys.members, moment.memberCount) };
-      // Every message but a request holds our sendable keys, so whoever has the key that encrypts it (the seal) can
-      // read them.
-      if (event.kind === 'ask' || isSendable(keys, event.seal)) return { keys: counted };
-      return { keys: settle(keys, exposeTo(counted, [event.seal])) };
-    }
+    case 'send':
+      return { keys: onSend(keys, event, moment) };
     case 'refused':
       return { keys: settle(keys, addToRing(keys, event.lacking)) };
   }
+}
+
+/** Returns the same state if the message changes nothing, as most do. */
+function onSend(keys: KeyState, { kind, seal }: Sending, { memberCount }: Moment): KeyState {
+  const counted = memberCount > keys.members ? { ...keys, members: memberCount } : keys;
+  // Every message but a request holds our sendable keys, so whoever has the key that encrypts it (the seal) can read them.
+  const showsKeys = kind !== 'ask' && keys.sendable.length > 0 && !isUnannounced(keys, seal);
+  if (!showsKeys || isSendable(keys, seal) || keys.exposedTo.includes(seal.fingerprint))
+    return counted;
+  return settle(keys, exposeTo(counted, [seal]));
 }

@@ -26,6 +26,7 @@ import {
 import {
   addToRing,
   allowSending,
+  announceAll,
   markNarrow,
   move,
   setRing,
@@ -62,7 +63,10 @@ export function begin(before: KeyState, { isRevoking, key, source }: NewRotation
   const rotation = Math.min(MAX_ROTATION, before.state.rotation + 1);
   let keys = move(addToRing(before, key), 'unrevoke', [key]);
   const newKey = key.fingerprint;
-  if (!isByFile) keys = markNarrow(allowSending(keys, [key]), knowsOfChange(keys) ? [] : [newKey]);
+  if (!isByFile) {
+    keys = markNarrow(allowSending(keys, [key]), knowsOfChange(keys) ? [] : [newKey]);
+    keys = announceAll(keys);
+  }
   keys = enter(keys, { rotation, step: 'added', newKey, isByFile, isRevoking, isGiven });
   return settle(before, { ...keys, isUrgent: false });
 }

@@ -41,6 +41,11 @@ export interface KeyState extends Side {
    * `key-table.ts` calls them narrow.
    */
   readonly narrow: readonly string[];
+  /**
+   * The keys that we have announced by beginning a rotation with several keys. The members may never hear of that
+   * rotation, so the narrow keys, which they have too, stay withheld under these.
+   */
+  readonly announcedHere: readonly RingKey[];
 
   /** The clock time at which the first member that we know of began to encrypt with our primary key. */
   readonly usedSince: number;
@@ -89,6 +94,7 @@ export const NO_KEYS: KeyState = Object.freeze({
   sendable: [],
   exposedTo: [],
   narrow: [],
+  announcedHere: [],
   state: NO_ROTATION,
   lineage: [],
   members: 0,
@@ -179,15 +185,29 @@ export function knowsOfChange(keys: KeyState): boolean {
 }
 
 /**
- * Whether a message that is encrypted with `seal` must leave out a key. During a change of key, a key from before the
- * change (a narrow key) is sent only under a key that the operator's last step does not remove, or under another narrow
+ * Whether a key is unannounced: this member started with it beside a key to which the rotated keys are exposed, and they
+ * are not exposed to this one. Announcing it would make the members retire their keys as soon as this process is gone.
+ */
+export function isUnannounced(keys: KeyState, key: RingKey): boolean {
+  const isExposed = ({ fingerprint }: RingKey): boolean => keys.exposedTo.includes(fingerprint);
+  if (isExposed(key) || isSendable(keys, key) || isSameKey(key, targetKey(keys))) return false;
+  return roleOf(keys, key) === 'own' && operatorKeys(keys).some(isExposed);
+}
+
+/**
+ * Whether a message that is encrypted with `seal` must leave out a key. No key is sent under an unannounced one. During a
+ * change of key, a key from before the change (a narrow key) is sent only under a key that the operator's last step does not remove, or under another narrow
  * key of the keyring. Any other rotated key may reach a thief later, who could then read the recorded message.
  */
 export function isWithheld(keys: KeyState, key: RingKey, seal: RingKey): boolean {
+  if (isSendable(keys, key) && isUnannounced(keys, seal)) return true;
   if (!isNarrow(keys, key) || !knowsOfChange(keys)) return false;
   // The operator has chosen to keep this key of `rotateKey()`, so neither step 3 nor a rotation would end it.
-  if (includesKey(operatorKeys(keys), key)) return false;
-  const staying = [operatorKeys(keys)[0], targetKey(keys), ...keysWith(keys, 'added')];
+  if (includesKey(operatorKeys(keys), key) && keys.announcedHere.length === 0) return false;
+  const first = without(operatorKeys(keys), keys.announcedHere).find(
+    (each) => !isUnannounced(keys, each),
+  );
+  const staying = [first, targetKey(keys), ...keysWith(keys, 'added')];
   const narrow = keys.ring.filter((each) => isNarrow(keys, each));
   return ![...staying, ...narrow].some((each) => isSameKey(seal, each));
 }
@@ -231,9 +251,13 @@ export function isSameList(a: readonly RingKey[], b: readonly RingKey[]): boolea
 
 /** The keys of a list that another list lacks. */
 export function without(keys: readonly RingKey[], others: readonly RingKey[]): RingKey[] {
+  if (others.length <= FEW_KEYS) return keys.filter((key) => !includesKey(others, key));
   const known = new Set(others.map(idOf));
   return keys.filter((key) => !known.has(idOf(key)));
 }
+
+/** Up to this length, searching a list costs less than making a set of it. */
+const FEW_KEYS = 16;
 
 /** Stands for a key in a set. The fingerprint cannot, because two keys can have the same one. */
 export function idOf({ bytes }: RingKey): string {

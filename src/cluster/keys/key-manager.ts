@@ -4,7 +4,14 @@ import type { Address, GossipError } from '../../runtime/index.ts';
 import { CryptoError, randomFraction, sample, Ticker } from '../../runtime/index.ts';
 import type { KeyMessage } from '../key-state/key-message.ts';
 import { answersRequest, compareRotations } from '../key-state/key-message.ts';
-import { admittingKeys, targetKey, isRevoked, namesOf, operatorKeys } from '../key-state/state.ts';
+import {
+  admittingKeys,
+  targetKey,
+  isRevoked,
+  isUnannounced,
+  namesOf,
+  operatorKeys,
+} from '../key-state/state.ts';
 import { answersUnder, newsSeals } from '../key-state/outgoing.ts';
 import type { MemberRecord, Uses } from '../../memberlist/index.ts';
 import type { ForeignTrafficContext } from './foreign-traffic.ts';
@@ -57,7 +64,7 @@ export class KeyManager {
   readonly file: KeyFile | null;
   readonly foreign: ForeignTraffic;
   readonly #context: Context;
-  readonly #onWithheld: (token: number) => void;
+  readonly #onRequest: (token: number, withholds: boolean) => void;
   readonly #logKeys: (() => void) | null;
   readonly #schedule: Ticker | null = null;
   #telling: Ticker | null = null;
@@ -97,13 +104,13 @@ export class KeyManager {
     });
     this.foreign = new ForeignTraffic(context, this.store, this.requests);
     this.survey = new KeySurvey(context, this);
-    this.#onWithheld = keyRenewal(this.coordinator);
+    this.#onRequest = keyRenewal(this.coordinator);
     this.check = new KeyCheck(context, this.store);
     this.file =
       keyFile === null || saved === null ? null : new KeyFile(context, this, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
-      intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
+      intervalMs: () => checkMsOf(rotateEveryMs),
       onTick: () => this.#rotateIfDue(rotateEveryMs),
     });
   }
@@ -179,7 +186,7 @@ export class KeyManager {
     if (reaction.hasCoordinator === true) coordinator.sawCoordinator();
     if (reaction.isShared === true) requests.end(token, true);
     if (reaction.asks === true) requests.ask(from);
-    if (reaction.withholds === true) this.#onWithheld(token);
+    if (reaction.withholds !== undefined) this.#onRequest(token, reaction.withholds);
     const holdsBack = kind === 'step' && coordinator.isSaving;
     if (reaction.answers !== true || holdsBack) return;
     // A revocation that has resolved must outlast a power cut, so its last step is confirmed once it is saved. The
@@ -262,7 +269,9 @@ export class KeyManager {
 
   #rotateIfDue(everyMs: number): void {
     const { ageMs, isRotating, keys } = this.store;
-    if (isRotating || ageMs < everyMs) return;
+    // A rotation announces all keys of the member that begins it, so a member with an unannounced one lets others go first.
+    const yields = operatorKeys(keys).some((key) => isUnannounced(keys, key));
+    if (isRotating || ageMs < everyMs + (yields ? 2 * checkMsOf(everyMs) : 0)) return;
     const target = targetKey(keys);
     // During a change of key, the scheduled rotation waits until the operator has removed the old keys. It does not
     // wait if only one key is left to join with, because there is then nothing to remove, and the wait would never end.
@@ -272,6 +281,11 @@ export class KeyManager {
     }
     this.coordinator.renew('schedule');
   }
+}
+
+/** The interval between checks of the key's age. */
+function checkMsOf(everyMs: number): number {
+  return Math.min(MAX_CHECK_MS, everyMs / 20);
 }
 
 /** Interval at which a member tells another about its keys. */

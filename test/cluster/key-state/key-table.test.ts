@@ -144,6 +144,8 @@ const fetching = (keys: KeyState, from: KeyState): KeyState =>
   after(keys, { type: 'answer', message: answerOf(from, A), seal: A, isCommand: false });
 
 const CHANGING = fetching(start([A, X]), ROTATED);
+const VISITING = fetching(start([X, A]), ROTATED);
+const AT_STEP_2 = fetching(start([X, A]), CHANGING);
 const RENEWING = after(CHANGING, ...rotation(OTHER, 'random', false).slice(0, 1));
 
 // oxfmt-ignore
@@ -153,7 +155,12 @@ const SEALS: readonly (readonly [string, 'sent' | 'withheld', KeyState, RingKey]
   ['the second key',                               'withheld', CHANGING, X],
   ['the second key, at the next member',           'withheld', fetching(start([A, X]), CHANGING), X],
   ['the second key, after a restart with a file',  'withheld', start([A, X], saved(CHANGING)), X],
-  ['the second key, once it is an own key',        'sent',     after(CHANGING, { type: 'use', key: R }), X],
+  ['the second key, once it is an own key',        'sent',     after(AT_STEP_2, { type: 'use', key: R }), A],
+  ['an unannounced key, also as an own key',       'withheld', after(CHANGING, { type: 'use', key: R }), X],
+  ['an unannounced first key',                     'withheld', VISITING, X],
+  ['the key after an unannounced one',             'sent',     VISITING, A],
+  ['a first key that our rotation has announced',  'withheld', after(VISITING, ...rotation(OTHER, 'random', false).slice(0, 1)), X],
+  ['the first key at step 2',                      'sent',     AT_STEP_2, X],
   ['an added key',                                 'sent',     after(ROTATED, { type: 'add', key: X }), X],
   ['the target key',                               'sent',     after(CHANGING, { type: 'begin', key: X, source: 'file', isRevoking: true }), X],
   ['a learnt key, outside a change',               'sent',     after(ROTATED, news({ admitting: [X] }, R)), X],

@@ -8,11 +8,8 @@ import { slow } from '../../support/slow.ts';
 
 /* Changes of key by and beside processes that have missed something: a rotation, a freeze, a partition or a leave. */
 
-const [A, B, C] = ['a1', 'b2', 'c3'].map((it) => `hex:${it.repeat(32)}`) as [
-  string,
-  string,
-  string,
-];
+const keyOf = (byte: string): string => `hex:${byte.repeat(32)}`;
+const [A, B, C, X] = [keyOf('a1'), keyOf('b2'), keyOf('c3'), keyOf('d4')];
 const config = { encryption: { keys: [A] } };
 const BLOCKED = { code: 'ERR_ROTATION_BLOCKED' };
 const primaryOf = ({ db }: SimNode): string | undefined => db.keyring.list()[0]?.fingerprint;
@@ -23,15 +20,82 @@ async function assertAdmits(world: World, keys: readonly string[], seed: SimNode
   await visitor.stop();
 }
 
-test('a process that starts with a saved key and a second one leaves the cluster on the saved key', async () => {
-  await simulate({ nodes: 2, config }, async (world) => {
+/** Rotates to B and then to C, and lets processes with these lists come and go together. */
+async function assertVisitChangesNothing(lists: string[][], latencyMs = 1): Promise<void> {
+  await simulate({ nodes: 2, config, network: { latencyMs } }, async (world) => {
+    const first = world.node('n1');
+    for (const key of [B, C]) await first.db.rotateKey({ revoke: false, key });
+    const visitors: SimNode[] = [];
+    for (const keys of lists) {
+      const join = [(visitors.at(-1) ?? first).host];
+      visitors.push(await world.spawn({ join, config: { encryption: { keys } } }));
+    }
+    await world.sleep(10_000);
+    for (const visitor of visitors) await visitor.stop();
+    await world.sleep(10_000);
+    assert.equal(primaryOf(first), keyFingerprint(C));
+    for (const key of [A, B, C]) await assertAdmits(world, [key], first);
+  });
+}
+
+test('a process that comes and goes with a further key leaves the cluster on its rotated key', async () => {
+  await assertVisitChangesNothing([[A, X]]);
+});
+
+slow('so it does with every list that lets it join, and beside a second such process', async () => {
+  for (const keys of [
+    [A, X],
+    [X, A],
+    [C, X],
+    [X, C],
+    [A, C, X],
+    [X, C, B, A],
+  ]) {
+    await assertVisitChangesNothing([keys]);
+    await assertVisitChangesNothing([keys, keys], 100);
+  }
+});
+
+slow(
+  'a key that was fetched under the further key of a visitor is retired when that leaves',
+  async () => {
+    for (const keys of [
+      [A, X],
+      [X, A],
+    ]) {
+      await simulate({ nodes: 2, config }, async (world) => {
+        const first = world.node('n1');
+        await first.db.rotateKey({ revoke: false, key: B });
+        const visitor = await world.spawn({ config: { encryption: { keys } } });
+        const holder = await world.spawn({
+          join: [visitor.host],
+          config: { encryption: { keys: [X] } },
+        });
+        const fetched = primaryOf(holder);
+        assert.equal(fetched, primaryOf(first));
+        await visitor.stop();
+        await world.sleep(30_000);
+        assert.deepEqual(
+          first.db.keyring.list().map((it) => it.fingerprint),
+          [keyFingerprint(A)],
+        );
+        assert.equal(first.db.members().length, 2);
+      });
+    }
+  },
+);
+
+slow('a visitor with a further key leaves the scheduled rotations to the members', async () => {
+  const scheduled = (keys: string[]) => ({
+    config: { encryption: { keys, rotateEveryMs: 60_000 } },
+  });
+  await simulate({ nodes: 1, ...scheduled([A]) }, async (world) => {
     const first = world.node('n1');
     await first.db.rotateKey({ revoke: false, key: B });
-    const starter = await world.spawn({ config: { encryption: { keys: [B, C] } } });
+    const visitor = await world.spawn(scheduled([A, X]));
+    await world.sleep(400_000);
+    await visitor.stop();
     await world.sleep(10_000);
-    await starter.stop();
-    await world.sleep(10_000);
-    assert.equal(primaryOf(first), keyFingerprint(B));
     await assertAdmits(world, [B], first);
   });
 });
