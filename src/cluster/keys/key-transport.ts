@@ -30,6 +30,7 @@ import type { MajorityContext } from './majority.ts';
 import { newToken } from './tokens.ts';
 import { keyDatagramReader, streamDatagram } from './v2/datagram-streams.ts';
 import { mayBeReplayedAsk } from './v2/replayed-asks.ts';
+import { RunningPeers } from './v2/running-peers.ts';
 
 type Context = Uses<
   'config' | 'counters' | 'datedNonces' | 'ports' | 'release2' | 'replays' | 'table'
@@ -64,7 +65,7 @@ export interface KeyListener {
  * A key leaves only inside a key stream, so a key that is stolen later opens no recording of it. A packet has only the
  * ids of its keys (`key-state/key-ids.ts`). A receiver that lacks one of them fetches the sender's message over a stream,
  * under the key that sealed the packet. So a rotation takes one stream for each member, and a fetch that fails is like a
- * lost packet. Only a member of 2.0 gets keys in packets.
+ * lost packet. Only a running member of 2.0 gets keys in packets.
  */
 export class KeyTransport {
   readonly #context: Context;
@@ -72,6 +73,7 @@ export class KeyTransport {
   readonly #listener: KeyListener;
   readonly #codec: KeyMessageCodec;
   readonly #streams: KeyStreams;
+  readonly #running: RunningPeers;
   /** The token of each fetch that is under way, by its peer, key and subject. */
   readonly #fetches = new Map<string, number>();
   /** The rotation whose step we could not read, and when we first saw that or last asked a third member. */
@@ -85,14 +87,26 @@ export class KeyTransport {
     const entropy = sharesTime(config) ? datedNonces : ports.entropy;
     this.#codec = new KeyMessageCodec({ label: config.label, entropy });
     this.#streams = new KeyStreams(context);
+    this.#running = new RunningPeers(ports.entropy);
   }
 
   send(to: Address, { carry, key }: Envelope, kind: KeyMessage['kind'], token: number): void {
     const { ports, release2 } = this.#context;
-    const body = this.#body({ kind, token }, key);
-    if (carry !== undefined) carry(body);
-    else
-      ports.transport.sendPacket(to, this.#datagram(body, key, release2.releaseAt(to) === '2.0'));
+    const subject = { kind, token };
+    if (carry !== undefined) return carry(this.#body(subject, key));
+    const isRelease2 = release2.releaseAt(to) === '2.0';
+    const send = (): void =>
+      ports.transport.sendPacket(to, this.#datagram(this.#body(subject, key), key, isRelease2));
+    const { sendable, state } = this.#store.keys;
+    if (!isRelease2 || kind === 'ask' || sendable.length === 0) return send();
+    this.#running.whenRunning(
+      to,
+      state.newKey,
+      (challenge) => this.send(to, { key }, 'ask', challenge),
+      () => {
+        if (this.#listener.repeats(subject, key)) send();
+      },
+    );
   }
 
   /**
@@ -133,6 +147,8 @@ export class KeyTransport {
     const isRelease2 = !readsIds(opened.body);
     if (isRelease2 && mayBeReplayedAsk(this.#context, keys, message))
       return counters.add('keys.dropped');
+    if (isRelease2 && answersRequest(message))
+      this.#running.answered(message.token, keys.state.newKey);
     const carry = (body: Uint8Array): void => {
       const answer = this.#datagram(body, key, isRelease2);
       if (write === undefined) ports.transport.sendPacket(from, answer);

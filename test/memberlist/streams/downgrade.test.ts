@@ -2,15 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Memberlist } from '../../../src/cluster/index.ts';
-import { MESSAGE_TYPE } from '../../../src/codec/index.ts';
+import { KeyMessageCodec, MESSAGE_TYPE, NO_BYTES, ringKeyOf } from '../../../src/codec/index.ts';
 import { encodeHint } from '../../../src/codec/protobuf-wire/refusals.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { StreamHandlers } from '../../../src/runtime/index.ts';
-import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { recordedTransport } from '../../../testkit/peers/recorder.ts';
+import { programOf } from '../../../testkit/released-program.ts';
 import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
@@ -191,3 +192,30 @@ slow('bare members of both releases join, send and rotate', needs(LAST_RELEASE),
     await cluster.close();
   }
 });
+
+slow(
+  'no packet has a key that was made after the last process of 2.0 crashed',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    const datagrams = new KeyMessageCodec({ label: NO_BYTES, entropy: { fill: () => undefined } });
+    const key = Buffer.from(KEY.map((_, at) => 7 * at + 3));
+    for (const hasCrashed of [false, true]) {
+      await simulate({ nodes: 2, config: keyed }, async (world) => {
+        world.createDb = create;
+        const earlier = await world.spawn();
+        const { db } = world.node('n1');
+        const seal = KEY.map((_, at) => 11 * at + 5);
+        await db.rotateKey({ revoke: false, key: seal });
+        if (hasCrashed) earlier.crash();
+        let isInPacket = false;
+        world.network.onPacket = (_from, _to, bytes) => {
+          const body = datagrams.open(bytes, [ringKeyOf(seal)])?.body ?? NO_BYTES;
+          isInPacket ||= Buffer.from(body).includes(key);
+        };
+        await db.rotateKey({ revoke: true, key });
+        assert.equal(isInPacket, !hasCrashed);
+      });
+    }
+  },
+);
