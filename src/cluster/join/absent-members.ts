@@ -162,6 +162,7 @@ export class AbsentMembers {
   #outnumberingSuspects(): Group | null {
     const all = this.#context.table.all();
     const suspects = all.filter(({ state }) => state === 'suspect');
+    if (suspects.length === 0) return null;
     const since = Math.min(...suspects.map(({ stateChangedAt }) => stateChangedAt));
     const witnesses = countEarlier(all.filter(isMember), since) - suspects.length;
     if (witnesses > suspects.length) return null;

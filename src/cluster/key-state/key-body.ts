@@ -41,7 +41,9 @@ export function encodeKeyBody(message: KeyMessage): Uint8Array {
   const setName = (at: number, name: string): void =>
     view.setUint32(at, Number.parseInt(name || '0', 16));
   const setKey = (at: number, bytes: Uint8Array | null): void => {
-    if (bytes !== null) body.set([bytes.length, ...bytes], at);
+    if (bytes === null) return;
+    body[at] = bytes.length;
+    body.set(bytes, at + 1);
   };
   const flags =
     (state.isByFile ? FLAG.isByFile : 0) |
@@ -171,7 +173,9 @@ function withBits<Item>(items: readonly Item[], bits: number): Item[] {
 }
 
 function offsets(first: number, bytes: number, count: number): number[] {
-  return Array.from({ length: count }, (_, i) => first + i * bytes);
+  const all: number[] = [];
+  for (let i = 0; i < count; i += 1) all.push(first + i * bytes);
+  return all;
 }
 
 export const VERSION = 0x82;
