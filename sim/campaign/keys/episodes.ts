@@ -16,9 +16,17 @@ import { SYNC_MS } from './service.ts';
  *   storable  however a change ends, a process can join with the stored list, also after a member has started with it
  *   together  after the partition has healed, all members are one cluster
  *   finished  without faults, an interrupted change can be finished
+ *   visited   a process that comes and goes changes no key, whatever other keys its list has
  *   typed     a key file stays as the operator typed it
  */
-export const KEY_PROMISES = ['resolved', 'storable', 'together', 'finished', 'typed'] as const;
+export const KEY_PROMISES = [
+  'resolved',
+  'storable',
+  'together',
+  'finished',
+  'visited',
+  'typed',
+] as const;
 
 /** Every member has noticed a partition after this time. */
 const NOTICED_MS = 30_000;
@@ -57,7 +65,8 @@ class Episode {
   readonly #newcomers: Pod[] = [];
   /** The calls of `save` that are running. */
   #writes = 0;
-  #hasFrozen = false;
+  /** The fingerprint of the key that the members used when a call began beside a frozen one. */
+  #overtaken = '';
   /** Whether the next write reaches the store, but its answer is lost. */
   #isStoreFailing: boolean;
 
@@ -72,6 +81,7 @@ class Episode {
   async play(): Promise<void> {
     const [service, { id, kind }] = [this.#service, this.#step];
     const { pods, stored: before, world } = service;
+    const elders = pods.map(({ node }) => node);
     world.note(`episode ${id}: ${kind} with keys through ${service.way}, and ${this.#trouble}`);
     service.count(`keys: ${this.#trouble}`);
     if (kind === 'changeKey') await this.#takeSteps();
@@ -81,16 +91,18 @@ class Episode {
     await this.#startWithStoredList();
     for (const key of this.#promised) {
       const isLatest = key === this.#promised.at(-1) && service.stored.length === 1;
-      // A frozen call may resolve after the change that has followed it.
-      const isKept = !isLatest || this.#hasFrozen || (await service.admits([key]));
+      const isKept = !isLatest || (await service.admits([key]));
       service.check('resolved', isKept, 'the key of a revocation that resolved is refused');
     }
     await this.#resume();
     await this.#awaitWhole();
-    if (kind === 'changeKey' || this.#promised.length > 0) {
-      await world.sleep(WORTHLESS_MS);
-      service.check('resolved', !(await service.admits(before)), 'the old key still admits');
-    }
+    await world.sleep(WORTHLESS_MS);
+    if (this.#promised.length > 0 || (kind !== 'rekey' && service.stored[0] !== before[0])) {
+      const former = service.endFormerKeys();
+      service.check('resolved', !(await service.admits(former)), 'an old key still admits');
+    } else if (elders.some((node) => node.isRunning))
+      service.check('resolved', await service.admits(before), 'a key is refused, but not revoked');
+    await this.#visit();
     service.check('storable', await service.admits(service.stored), 'the last list is refused');
     for (const { disk, name, typed } of pods) {
       const isKept = typed === null || disk.get(KEY_FILE) === typed;
@@ -164,11 +176,12 @@ class Episode {
     // A write that has begun lands whenever its process wakes, which only the store could prevent.
     if (this.#writes > 0 || this.#step.kind !== 'revoke' || !service.isToday) return;
     service.count('keys: frozen controllers');
-    this.#hasFrozen = true;
     const thawed = service.world.sleep(FROZEN_MS);
     caller.node.pause(FROZEN_MS);
     await service.world.sleep(NOTICED_MS);
-    await this.#revoke(this.#pick(others), service.newKey());
+    const other = this.#pick(others);
+    this.#overtaken = primaryOf(other);
+    await this.#revoke(other, service.newKey());
     await thawed;
   }
 
@@ -181,6 +194,30 @@ class Episode {
     await service.world.sleep(WORTHLESS_MS);
     service.check('storable', await service.admits(service.stored), 'a start has spoilt the list');
     await service.remove(pod);
+  }
+
+  /** Starts and stops processes with the lists of a canary, of a deploy that is rolled back, and of an outdated store. */
+  async #visit(): Promise<void> {
+    const service = this.#service;
+    const { pods, unrevoked, world } = service;
+    const [stranger, first, last] = [service.newKey(), unrevoked[0]!, unrevoked.at(-1)!];
+    const lists = [
+      [first, stranger],
+      [stranger, first],
+      [last, stranger],
+      [stranger, last],
+      [...unrevoked, stranger],
+      [stranger, ...unrevoked.toReversed()],
+    ];
+    const before = pods.map(primaryOf).join();
+    const count = this.#step.kind === 'rekey' ? 3 : 1;
+    for (const list of sample(this.#random, lists, count)) {
+      service.count('keys: visits with a further key');
+      const isAdmitted = await service.admits(list, SYNC_MS);
+      service.check('visited', isAdmitted || !list.includes(last), 'a valid list is refused');
+      await world.sleep(SYNC_MS);
+      service.check('visited', pods.map(primaryOf).join() === before, 'the key has changed');
+    }
   }
 
   #sideOf({ host }: Pod): Pod[] {
@@ -226,7 +263,9 @@ class Episode {
       .catch((error: unknown) => this.#failed(error));
     if (result === null) return;
     service.count('keys: revocations');
-    this.#promised.push(key);
+    // The others may have finished a frozen call, which then resolves after the change that has followed it.
+    if (keyFingerprint(key) === this.#overtaken) this.#promised.unshift(key);
+    else this.#promised.push(key);
     const isOurs = result.fingerprint === keyFingerprint(key);
     service.check('resolved', isOurs, 'a revocation resolved with another key');
     const older = service.pods.filter((pod) => !this.#newcomers.includes(pod));
@@ -335,4 +374,8 @@ class Episode {
   #pick<Item>(items: readonly Item[]): Item {
     return items[randomBelow(this.#random, items.length)] as Item;
   }
+}
+
+function primaryOf({ node }: Pod): string {
+  return node.db.keyring.list()[0]?.fingerprint ?? '';
 }

@@ -34,6 +34,8 @@ export class Service extends Stage {
   readonly #programs: readonly Program[];
   readonly #random: SeededRandom;
   #stored: readonly string[];
+  /** The keys that the store has held alone since the last revocation, oldest first. */
+  #unrevoked: readonly string[];
   #added = 0;
 
   constructor(world: World, settings: Settings, programs: readonly Program[]) {
@@ -42,6 +44,7 @@ export class Service extends Stage {
     this.newest = programs.at(-1) as Program;
     this.#random = new SeededRandom(settings.seed);
     this.#stored = [this.newKey()];
+    this.#unrevoked = this.#stored;
     this.way = WAYS[this.#below(WAYS.length)] as Service['way'];
     this.count(`keys: through ${this.way}`);
   }
@@ -49,6 +52,17 @@ export class Service extends Stage {
   /** The list in the secret store. */
   get stored(): readonly string[] {
     return this.#stored;
+  }
+
+  get unrevoked(): readonly string[] {
+    return this.#unrevoked;
+  }
+
+  /** Notes that only the stored key admits from now on. @returns the others */
+  endFormerKeys(): readonly string[] {
+    const former = this.#unrevoked.filter((key) => !this.#stored.includes(key));
+    this.#unrevoked = this.#stored;
+    return former;
   }
 
   /** Whether no member runs the last release, which is not held to what this one has cured. */
@@ -67,6 +81,7 @@ export class Service extends Stage {
   /** Writes the store. Each file gets the latest list some seconds later, in a partition too. */
   store(keys: readonly string[]): void {
     this.#stored = keys;
+    if (keys.length === 1) this.#unrevoked = [...new Set([...this.#unrevoked, ...keys])];
     for (const pod of this.isTyped ? this.pods : []) {
       const sync = (): void => this.type(pod, this.#stored);
       this.world.network.clock.schedule(this.#below(SYNC_MS - 3000), sync);
@@ -104,13 +119,14 @@ export class Service extends Stage {
     await this.#join(pod, seeds);
   }
 
-  /** Whether a process with only these keys can join at one of these members. */
-  async admits(keys: readonly string[], pods: readonly Pod[] = this.pods): Promise<boolean> {
-    const { settings, world } = this;
+  /** Whether a process with only these keys can join. @param staysMs - how long it runs afterwards */
+  async admits(keys: readonly string[], staysMs = 0): Promise<boolean> {
+    const { pods, settings, world } = this;
     world.createDb = this.newest.create;
     const config = { wire: settings.wire, encryption: { keys } };
     const visitor = await world.spawn({ join: false, config });
     const error = await outcomeOf(visitor.db.join(pods.map(({ host }) => host)));
+    if (staysMs > 0) await world.sleep(staysMs);
     await visitor.stop();
     return error === null;
   }

@@ -131,9 +131,15 @@ export class LivenessCluster {
     return node === this.core[0]?.node && this.plan.sick.some(isBroken);
   }
 
-  /** A rotation is documented to pause while its caller cannot reach a live member, or one has no TCP for the key. */
+  /** A rotation is documented to pause while its caller cannot reach a live member. */
   canRotate(caller: SimNode): boolean {
-    return !this.hasBrokenPath(caller) && !this.plan.sick.some(lacksTcp);
+    return !this.hasBrokenPath(caller);
+  }
+
+  /** The members whose firewall passes no TCP at all. No packet carries a key, so they can get none. */
+  get namesWithoutTcp(): string[] {
+    const blocked = this.#others.filter((_, at) => this.plan.sick.slice(at, at + 1).some(lacksTcp));
+    return blocked.map(({ node }) => node.name);
   }
 
   /** Each holder confirms directly and needs every write. Where one cannot, a flush to all is documented to time out. */

@@ -1,3 +1,5 @@
+import type { GossipError } from '../../../src/index.ts';
+import type { SimNode } from '../../../src/simulator/index.ts';
 import { SHARDS } from '../history/events.ts';
 import { nth } from '../service/caller.ts';
 import type { LivenessCluster, Dead } from './cluster.ts';
@@ -70,7 +72,29 @@ export class Duties {
       if (late !== undefined) throw new Error(`${late.node.name} still uses the old key`);
     };
     const what = `a rotation by ${node.name}`;
-    this.#referee.time({ duty: 'rotates', what, needsEverybody: true, steps: 3 }, rotate());
+    const isBlocked = this.#cluster.namesWithoutTcp.length > 0;
+    const work = { duty: 'rotates', what, needsEverybody: true, steps: 3 } as const;
+    this.#referee.time(work, isBlocked ? this.#rotateBesideFirewall(node) : rotate());
+  }
+
+  /** Beside a member without TCP, a rotation may time out. It must then name that member, and change no key. */
+  async #rotateBesideFirewall(node: SimNode): Promise<void> {
+    const { healthy, namesWithoutTcp } = this.#cluster;
+    await node.sleep(0);
+    node.note('rotates the key beside a member without TCP');
+    const before = primaryOf(node);
+    try {
+      await node.db.rotateKey({ revoke: false, timeoutMs: this.#referee.bounds.everybodyMs });
+    } catch (error) {
+      const missing = ((error as GossipError).fields['missing'] ?? []) as string[];
+      const isBlamedRightly =
+        missing.some((name) => namesWithoutTcp.includes(name)) &&
+        !healthy.some((it) => missing.includes(it.node.name));
+      if (!isBlamedRightly || primaryOf(node) !== before) throw error;
+      this.#cluster.fleet.count('liveness: rotations that a firewall blocked');
+    }
+    const other = healthy.find((it) => primaryOf(it.node) !== primaryOf(node));
+    if (other !== undefined) throw new Error(`${other.node.name} uses another key`);
   }
 
   /** Looks at the duties that are no calls: the lists of members, the shards and the scheduled task. */
