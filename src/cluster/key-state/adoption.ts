@@ -267,18 +267,23 @@ function learn(before: KeyState, { message }: PeerView): KeyState {
  * Announces our first key if a peer has it as a later one. The operator is then taking step 2, and the processes of step 3
  * will fetch the rotated keys under that key.
  */
-function announceStep2(keys: KeyState, { operatorKeys: theirs }: Inventory): KeyState {
-  const [first] = operatorKeys(keys);
-  if (first === undefined || theirs.indexOf(first.fingerprint) < 1) return keys;
+function announceStep2(before: KeyState, { operatorKeys: theirs }: Inventory): KeyState {
+  const [first] = operatorKeys(before);
+  if (first === undefined || theirs.indexOf(first.fingerprint) < 1) return before;
+  const keys = { ...before, announcedHere: without(before.announcedHere, [first]) };
   return isUnannounced(keys, first) ? expose(keys, [first.fingerprint]) : keys;
 }
 
 /**
  * Takes two facts about the keys in a peer's message: which secret keys could have fetched them, and which of them were
- * made outside a change of key (narrow).
+ * made outside a change of key (narrow). A narrow key that we get now has reached us with that exposure, so we pass it on
+ * under those keys, even if we have announced them too.
  */
-export function takeExposure(keys: KeyState, inventory: Inventory): KeyState {
-  return markNarrow(expose(keys, inventory.exposedTo), inventory.narrow);
+export function takeExposure(before: KeyState, { exposedTo, narrow }: Inventory): KeyState {
+  const keys = markNarrow(expose(before, exposedTo), narrow);
+  if (keys.narrow.every((name) => before.narrow.includes(name))) return keys;
+  const announcedHere = keys.announcedHere.filter((key) => !exposedTo.includes(key.fingerprint));
+  return { ...keys, announcedHere };
 }
 
 /**

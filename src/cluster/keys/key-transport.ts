@@ -93,20 +93,10 @@ export class KeyTransport {
   send(to: Address, { carry, key }: Envelope, kind: KeyMessage['kind'], token: number): void {
     const { ports, release2 } = this.#context;
     const subject = { kind, token };
-    if (carry !== undefined) return carry(this.#body(subject, key));
-    const isRelease2 = release2.releaseAt(to) === '2.0';
-    const send = (): void =>
-      ports.transport.sendPacket(to, this.#datagram(this.#body(subject, key), key, isRelease2));
-    const { sendable, state } = this.#store.keys;
-    if (!isRelease2 || kind === 'ask' || sendable.length === 0) return send();
-    this.#running.whenRunning(
-      to,
-      state.newKey,
-      (challenge) => this.send(to, { key }, 'ask', challenge),
-      () => {
-        if (this.#listener.repeats(subject, key)) send();
-      },
-    );
+    const post = (datagram: Uint8Array): void => ports.transport.sendPacket(to, datagram);
+    if (carry !== undefined) carry(this.#body(subject, key));
+    else if (release2.releaseAt(to) === '2.0') this.#sendToRelease2(to, key, subject, post);
+    else post(this.#datagram(this.#body(subject, key), key, false));
   }
 
   /**
@@ -116,11 +106,18 @@ export class KeyTransport {
    */
   stream(to: Address, key: RingKey, kind: KeyMessage['kind'], token: number): () => void {
     const { ports, release2 } = this.#context;
-    const body = this.#body({ kind, token }, key);
     if (release2.releaseAt(to) === '2.0') {
-      const datagram = this.#datagram(body, key, true);
-      return streamDatagram(ports.transport, to, datagram, (answer) => this.receive(answer, to));
+      let close: (() => void) | null = () => undefined;
+      this.#sendToRelease2(to, key, { kind, token }, (datagram) => {
+        close?.();
+        close &&= streamDatagram(ports.transport, to, datagram, (it) => this.receive(it, to));
+      });
+      return () => {
+        close?.();
+        close = null;
+      };
     }
+    const body = this.#body({ kind, token }, key);
     let end = this.#streams.exchange(to, key, body, (outcome) => {
       if (outcome instanceof Uint8Array) this.#hearRecord(outcome, { key }, to);
       else if (outcome === 'silent' && release2.releaseAt(to) === 'unknown')
@@ -252,6 +249,22 @@ export class KeyTransport {
       const keys = named.flatMap((it) => (it?.bytes ? ringKeyOf(it.bytes) : []));
       const whole = withKeys(step, [...usableKeys(this.#store.keys), ...keys]);
       if (whole !== null) this.#hearRecord(whole, envelope, from);
+    });
+  }
+
+  /** Posts a datagram with its keys, once the member has shown that it runs (`v2/running-peers.ts`). */
+  #sendToRelease2(
+    to: Address,
+    key: RingKey,
+    subject: Subject,
+    post: (datagram: Uint8Array) => void,
+  ): void {
+    const send = (it: Subject): void => post(this.#datagram(this.#body(it, key), key, true));
+    const { sendable, state } = this.#store.keys;
+    if (subject.kind === 'ask' || sendable.length === 0) return send(subject);
+    const ask = (token: number): void => send({ kind: 'ask', token });
+    this.#running.whenRunning(to, state.newKey, ask, () => {
+      if (this.#listener.repeats(subject, key)) send(subject);
     });
   }
 

@@ -219,3 +219,20 @@ slow(
     }
   },
 );
+
+slow(
+  'a member of 2.0 whose packets about keys are lost follows a rotation over streams',
+  needs(LAST_RELEASE),
+  async () => {
+    const { create } = await programOf(LAST_RELEASE);
+    await simulate({ nodes: 1, config: keyed }, async (world) => {
+      world.createDb = create;
+      const earlier = await world.spawn();
+      world.network.dropPacket = (_from, _to, bytes) => bytes[0] === 0xe3;
+      const { fingerprint } = await world
+        .node('n1')
+        .db.rotateKey({ revoke: false, timeoutMs: 5000 });
+      assert.equal(earlier.db.keyring.list()[0]?.fingerprint, fingerprint);
+    });
+  },
+);
