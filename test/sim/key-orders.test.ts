@@ -104,6 +104,31 @@ test('step 3 in a key file ends the old key, although a peer that never had it f
   assert.ok(!usableAt(model, 1).includes('old'));
 });
 
+test('step 3 in a key file ends the old key, although a retirement takes the place of its rotation', () => {
+  const model = afterSteps('secret', 2);
+  model.step(0);
+  model.restart(1);
+  model.rotate(1);
+  model.step(1);
+  model.apply(1, { type: 'retire' });
+  calm(model);
+  assert.deepEqual(usableAt(model, 0), ['new']);
+});
+
+test('a member that has begun a rotation passes on the key of a rival that wins', () => {
+  const model = new Model('environment', 2);
+  model.step(0);
+  model.rotate(1);
+  deliverStep(model, 1);
+  model.step(1);
+  model.step(1);
+  model.rotate(1);
+  deliverStep(model, 0);
+  model.step(0);
+  calm(model);
+  for (const at of model.indexes) assert.equal(model.keysOf(at).state.step, 'removed');
+});
+
 test('a member that hears of a rotation and of the revocation of its key at once stops using that key', () => {
   const model = afterSteps('file', 2);
   model.step(0);

@@ -97,9 +97,13 @@ export function adopt(before: KeyState, peer: PeerView, moment: Moment): KeyStat
   const newKey = ring.filter(({ fingerprint }) => fingerprint === state.newKey);
   if (isInstalling) keys = move(keys, 'unrevoke', newKey);
   if (state.isGiven && includesKey(newKey, primary)) keys = move(keys, 'makeAdmitting', [primary]);
+  // A retirement to the key that our file has put first must not cancel the revocation that the edit has ordered.
+  const ours = before.state;
+  const goesOn = isByFile && ours.isByFile && isUnderWay(ours) && ours.newKey === state.newKey;
+  const isRevoking = state.isRevoking || (goesOn && ours.isRevoking);
   return settle(
     before,
-    takeAge({ ...keys, state: { ...state }, lineage, members }, message, moment),
+    takeAge({ ...keys, state: { ...state, isRevoking }, lineage, members }, message, moment),
   );
 }
 
