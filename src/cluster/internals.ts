@@ -91,7 +91,6 @@ export class MemberInternals {
       tell: ({ key, message, ...piece }) =>
         parts.teller.tell({ ...piece, message: asUserMessage(message), key: `user ${key}` }),
       hasHeard: (member, key) => parts.teller.hasHeard(member, `user ${key}`),
-      isUnsent: (key) => parts.teller.isUnsent(`user ${key}`),
       wasTold: (message) => parts.newsListener.wasTold(message),
     };
     this.pings = {

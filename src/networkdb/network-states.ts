@@ -56,6 +56,10 @@ export class NetworkStates {
     return this.#networks.has(network);
   }
 
+  names(): Iterable<string> {
+    return this.#networks.keys();
+  }
+
   join(network: string): void {
     if (this.has(network)) return;
     this.#networks.set(network, { untilLeave: new Map(), untilReaped: new Map() });

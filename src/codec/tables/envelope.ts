@@ -28,6 +28,7 @@ export const GOSSIP_TYPE = {
   attachmentsQuestion: 20,
   attachmentsAnswer: 21,
   joinNote: 22,
+  straight: 23,
   /** Only in the answer to a bulk sync whose request allows it. */
   tableRun: 24,
 } as const;

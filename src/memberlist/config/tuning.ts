@@ -178,7 +178,6 @@ export interface GossipOptions {
   /**
    * A message is sent mult x ceil(log10(members + 1)) times. Higher values tolerate more loss but send more packets.
    *
-   * @remarks Table writes are sent less often while their network is stable.
    * @defaultValue lan 4, wan 4, local 2
    */
   readonly retransmitMult: number;

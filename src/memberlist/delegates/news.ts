@@ -17,8 +17,6 @@ export interface Piece extends Outcome {
   readonly subject?: MemberRecord;
   /** How long it may wait for other packets. By default it leaves at the end of the turn. */
   readonly waitMs?: number;
-  /** If set, it is told only as one of the first few pieces that follow this member's own news. */
-  readonly isFollower?: boolean;
 }
 
 /** Lets the layer above tell its messages to all members in place of gossiping them (`news/teller.ts`). */
@@ -27,8 +25,6 @@ export interface News {
   tell(piece: Omit<Piece, 'subject'>): boolean;
   /** Whether a member has acknowledged the message with this key, which was told a moment ago. */
   hasHeard(member: string, key: string): boolean;
-  /** Whether the message with this key still waits for packets to share, and so precedes any that is sent now. */
-  isUnsent(key: string): boolean;
   /** Whether another member has just told this message to all, so that it needs no gossip. */
   wasTold(message: Uint8Array): boolean;
 }

@@ -14,6 +14,8 @@ export interface ReadinessDelegate {
   onSilence(heard?: string): void;
   /** This node has begun to suspect a member, even if it has not gossiped that. */
   onSuspect(): void;
+  /** Called when two probes have been answered only by stream, and no packet at all has arrived between them. */
+  onDeaf(answerer: string): void;
   /**
    * This node has learnt that other members had counted it as failed.
    *

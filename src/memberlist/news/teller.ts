@@ -58,7 +58,6 @@ const DEPUTIES = 4;
 /** News is sent again this often, if at most so many members have not acknowledged it. */
 const RESENDS = 2;
 const MAX_RESENT = 8;
-const MAX_FOLLOWERS = 4;
 /** The most tellings of this node within `RECENT_MS`. */
 const MAX_TELLINGS = 16;
 /** More pieces than this in a second, told or gossiped by anybody, are a burst. */
@@ -76,7 +75,6 @@ export class NewsTeller {
   #recent: Telling[] = [];
   readonly #undecided = new Map<string, Outcome>();
   readonly #holds = new Map<string, Timer>();
-  #followersLeft = 0;
   #secondEndsAt = -Infinity;
   #piecesInSecond = 0;
 
@@ -90,8 +88,6 @@ export class NewsTeller {
     const { local, ports } = this.#context;
     this.cancel(piece.key);
     const recent = this.#recentTellings();
-    if (piece.isFollower === true && (this.#followersLeft === 0 || recent.length === 0))
-      return false;
     if (!this.#fit([piece]) || !this.#isTellingBetter()) return false;
     const last = recent.at(-1);
     const isOpen = last?.encoded === null && this.#fit([...last.pieces, piece]);
@@ -101,8 +97,6 @@ export class NewsTeller {
     this.#undecided.set(piece.key, piece);
     const { subject = local, waitMs } = piece;
     if (subject.state === 'dead') this.#address(telling, subject);
-    if (piece.isFollower === true) this.#followersLeft -= 1;
-    else if (subject === local) this.#followersLeft = MAX_FOLLOWERS;
     const send = (): void => this.#send(telling);
     if (waitMs !== undefined) telling.timer ??= ports.clock.schedule(waitMs, send);
     else {
@@ -136,10 +130,6 @@ export class NewsTeller {
   /** Whether a member has acknowledged the piece with this key, which was told a moment ago. */
   hasHeard(member: string, key: string): boolean {
     return this.#tellingOf(key)?.missing.has(member) === false;
-  }
-
-  isUnsent(key: string): boolean {
-    return (this.#tellingOf(key)?.to.size ?? 0) > 0;
   }
 
   isHeld(key: string): boolean {

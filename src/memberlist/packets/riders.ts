@@ -9,6 +9,10 @@ export interface Rider {
   message(): Uint8Array;
 }
 
+export function riderOf(to: readonly Address[], message: Uint8Array): Rider {
+  return { to: new Map(to.map((it) => [formatAddress(it), it])), message: () => message };
+}
+
 /** The recipients that get the same riders, and so can share a sealed packet. */
 export interface RiderGroup {
   readonly to: Address[];

@@ -13,7 +13,7 @@ import type { PushPull } from './push-pull.ts';
  * not make these exchanges.
  */
 
-type Context = Uses<'config' | 'delegates' | 'ports' | 'table'> & {
+type Context = Uses<'config' | 'counters' | 'delegates' | 'ports' | 'table'> & {
   readonly pushPull: Pick<PushPull, 'compareWith' | 'exchange'>;
 };
 
@@ -24,16 +24,21 @@ const UDP_BLOCKED_INTERVALS = 10;
 export class StreamGossip {
   readonly #context: Context;
   #udpBlockedUntil = -Infinity;
+  /** How many packets had arrived at the last such probe. */
+  #receivedCount = -1;
 
   constructor(context: Context) {
     this.#context = context;
   }
 
   answeredByStream(member: MemberRecord): void {
-    const { config, delegates, ports, pushPull } = this.#context;
+    const { config, counters, delegates, ports, pushPull } = this.#context;
     if (delegates.readiness === undefined) return;
     this.#udpBlockedUntil = ports.clock.now() + UDP_BLOCKED_INTERVALS * probeIntervalMs(config);
     pushPull.compareWith(member);
+    const receivedCount = counters.get('packets.received');
+    if (receivedCount === this.#receivedCount) delegates.readiness.onDeaf(member.name);
+    this.#receivedCount = receivedCount;
   }
 
   /** @param done - called when the members have answered, or after a probe timeout */

@@ -179,19 +179,18 @@ export function sizesOf(
     size(spreads, 'user broadcasts', membership.queuedUserBroadcasts, maxQueuedBroadcasts),
     size('held', 'member records', membership.knownNodes, maxMembers),
     size('kept', 'events in one queue', longestQueue, limits.maxQueuedEvents),
-    // Local events use three queues: for the gossip ring, for direct packets, and for their acknowledgements.
-    // Relayed events use two, plus one for each of two neighbours.
+    // Local events use two queues, for straight packets and for gossip. Relayed events use two as well.
     size(
       publishes,
       'own events',
       largest(({ own }) => own),
-      3 * limits.maxQueuedEvents,
+      2 * limits.maxQueuedEvents,
     ),
     size(
       publishes,
       'relayed events',
       largest(({ relay }) => relay),
-      3 * limits.maxQueuedEvents,
+      2 * limits.maxQueuedEvents,
     ),
     size(spreads, 'cluster events', queued.cluster, 2 * limits.maxQueuedEvents),
     // Syncs keep delivering entries of departed owners.

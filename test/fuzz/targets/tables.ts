@@ -6,6 +6,7 @@ import {
   decodeBulkSync,
   decodeComparison,
   decodeDirectPacket,
+  decodeStraightPacket,
   decodeGossip,
   decodeJoinNote,
   decodeKeepRequest,
@@ -19,6 +20,8 @@ import {
   encodeComparison,
   encodeCompoundMessage,
   encodeDirectPacket,
+  encodeStraightPacket,
+  STRAIGHT_KIND,
   encodeKeepRequest,
   encodeNetworkEvent,
   encodeFailedMembers,
@@ -217,6 +220,14 @@ export function tableTargets(): FuzzTarget[] {
         return Buffer.concat(encodeWritesItem(isForwarded ? { ...item, recipients } : item));
       }),
       run: decodeWritesItem,
+    },
+    {
+      name: 'straight packet',
+      seeds: Object.values(STRAIGHT_KIND).map((kind) => {
+        const head = { kind, from: 'a', keyspace: asKeyspace('prod'), deputies: -kind };
+        return decodeGossip(encodeStraightPacket({ ...head, ids: [1, -7], writes: compound })).data;
+      }),
+      run: decodeStraightPacket,
     },
     {
       name: 'direct packet',

@@ -16,6 +16,8 @@ export const PACKET_WINDOW_MS = 10;
 
 /** Send budget of a node. */
 export class TablePacing extends TokenBucket {
+  /** The most credit that it holds. */
+  readonly burstBytes: number;
   readonly #clock: Clock;
   readonly #packetsTo = new Map<string, number>();
   #windowStartedAt: number;
@@ -23,6 +25,7 @@ export class TablePacing extends TokenBucket {
   /** @param bytesPerSecond - above 0 */
   constructor(clock: Clock, bytesPerSecond: number) {
     super(clock, { perSecond: bytesPerSecond });
+    this.burstBytes = bytesPerSecond / 10;
     this.#clock = clock;
     this.#windowStartedAt = clock.now();
   }

@@ -2,7 +2,6 @@ import type { ComparedKeyspace, Keyspace } from '../../../codec/index.ts';
 import { compoundMessageBytes, compoundPartBytes } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { currentWrite } from '../../replica/write.ts';
-import { locationKey } from '../../store/map-keys.ts';
 import { comparisonBytes, requestHead } from '../compare/client.ts';
 import { summarizeKeyspace, summarizeOwners } from '../compare/ranges.ts';
 import type { KeptWrite } from '../spread/write-numbers.ts';
@@ -11,7 +10,7 @@ import type { OwnWrites } from './own-writes.ts';
 /*
  * The query of a poll (`polls.ts`) is one packet: our newest writes, and behind them the checksums of all that stands for
  * our writes at that moment (`own-writes.ts`). The checksums leave out nothing that it carries. So a match is as exact as
- * a reconciliation, also if the member has refused a write. A write that goes in front of it as news is not repeated.
+ * a reconciliation, also if the member has refused a write.
  */
 
 export type QueryContext = Uses<
@@ -32,8 +31,11 @@ export interface PollQuery {
   readonly checksums: readonly ComparedKeyspace[];
 }
 
-/** An older write has been gossiped, and is not carried. */
+/** An older write has arrived or been mended, and is not carried. */
 const UNDER_WAY_MS = 2_000;
+
+/** Nor is a younger one than this, whose own packet has only just left, or shares that of the query. */
+const JUST_SENT_MS = 10;
 
 /**
  * A query has a checksum for at most this many other owners in a keyspace. Beyond that, it has one for the whole
@@ -68,8 +70,9 @@ export function pollQuery(
   const events: Uint8Array[] = [];
   for (const location of kept.toReversed()) {
     if (now - location.at > UNDER_WAY_MS) break;
+    if (now - location.at < JUST_SENT_MS && location.forwarded === undefined) continue;
     const write = keyspaces.includes(location.keyspace) ? currentWrite(state, location, now) : null;
-    if (write === null || membership.news.isUnsent(locationKey(write))) continue;
+    if (write === null) continue;
     if ((roomBytes -= compoundPartBytes(write.message.length)) < 0) break;
     events.unshift(write.message);
   }

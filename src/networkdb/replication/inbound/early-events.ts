@@ -28,6 +28,8 @@ export interface EarlyEvent {
    * node joined. Such owners are unlikely to appear, so evicting their events deserves no warning.
    */
   readonly isSynced?: boolean;
+  /** Whether its sender reaches all members itself, so that the write needs no gossip. */
+  readonly isForAll?: boolean;
 }
 
 /** The buffered events, oldest first. */

@@ -3,9 +3,8 @@ import type { Uses } from '../../replica/context.ts';
 import type { StoreContext, Write } from '../../replica/write.ts';
 import { currentWrite, writeOf } from '../../replica/write.ts';
 import { isLasting, keyspaceOf } from '../../store/keyspaces.ts';
-import type { FlushPredictor } from './flush-predictor.ts';
-import type { GossipRing, GossipRings } from './gossip-ring.ts';
-import { NEW_MEMBER_MS } from './gossip-ring.ts';
+import type { Audience, Audiences } from './audience.ts';
+import { NEW_MEMBER_MS } from './audience.ts';
 import { groupsOf } from './groups.ts';
 import type { HeldTouches } from './held-touches.ts';
 import type { Outboxes } from './outboxes/outboxes.ts';
@@ -21,18 +20,17 @@ type Context = StoreContext & Uses<'attachments' | 'clock' | 'localName'>;
 
 /** What the router knows of the paths, and its ways to send a write. `router.ts` describes each. */
 interface Routes {
-  linkWorks(member: string, ring: GossipRing): boolean;
-  linksReplacePackets(ring: GossipRing): boolean;
-  inPlaceOfPackets(write: Write, ring: GossipRing): void;
-  detour(member: string, write: Write, ring: GossipRing): void;
+  linkWorks(member: string, audience: Audience): boolean;
+  linksReplacePackets(audience: Audience): boolean;
+  inPlaceOfPackets(write: Write, audience: Audience): void;
+  detour(member: string, write: Write, audience: Audience): void;
 }
 
 interface Parts {
   readonly links: Links;
   readonly numbers: WriteNumbers;
   readonly outboxes: Outboxes;
-  readonly predictor: FlushPredictor;
-  readonly rings: GossipRings;
+  readonly audiences: Audiences;
   readonly touches: HeldTouches;
 }
 
@@ -43,8 +41,7 @@ export class KeptWrites {
   readonly #links: Links;
   readonly #numbers: WriteNumbers;
   readonly #outboxes: Outboxes;
-  readonly #predictor: FlushPredictor;
-  readonly #rings: GossipRings;
+  readonly #audiences: Audiences;
   readonly #touches: HeldTouches;
 
   constructor(state: Context, parts: Parts, routes: Routes) {
@@ -53,8 +50,7 @@ export class KeptWrites {
     this.#links = parts.links;
     this.#numbers = parts.numbers;
     this.#outboxes = parts.outboxes;
-    this.#predictor = parts.predictor;
-    this.#rings = parts.rings;
+    this.#audiences = parts.audiences;
     this.#touches = parts.touches;
   }
 
@@ -66,13 +62,12 @@ export class KeptWrites {
    * @param tables - the tables that are flushed, or undefined for all
    */
   beforeFlush(network: string, members: readonly string[], tables?: readonly string[]): void {
-    const { attachments, clock } = this.#state;
+    const { attachments } = this.#state;
     this.#touches.release();
     const only =
       members.length === 1 && attachments.holderCount(network) > 2 ? members[0] : undefined;
     if (only !== undefined && this.#links.supports(only))
       return this.#fillGaps(network, [only], this.#numbers.kept(network));
-    this.#predictor.flushed(network, clock.now());
     const linked = members.filter((name) => this.#links.isUsable(name));
     const linkedMembers = linked.filter((name) => attachments.isMember(network, name));
     const kept = this.#numbers.takeKept(network);
@@ -81,18 +76,17 @@ export class KeptWrites {
       kept.filter((write) => write.forwarded === undefined),
     );
     for (const write of writes) {
-      const ring = this.#rings.of(write.keyspace);
+      const audience = this.#audiences.of(write.keyspace);
       const linkedCount = isLasting(write.keyspace) ? linked.length : linkedMembers.length;
-      if (linkedCount === ring.peers.length && this.#routes.linksReplacePackets(ring)) {
-        this.#routes.inPlaceOfPackets(write, ring);
+      if (linkedCount === audience.peers.length && this.#routes.linksReplacePackets(audience)) {
+        this.#routes.inPlaceOfPackets(write, audience);
         continue;
       }
       for (const member of linked) this.#outboxes.send(member, write, 'store');
-      // A member that gets the write over its link drops the later gossip packet as a duplicate, and does not relay
-      // it. The members without a working link may then miss the write, so send it to them through a third member.
+      // The flush need not wait for the mending of a lost packet, where a third member can pass the write on.
       for (const member of members) {
-        if (!this.#routes.linkWorks(member, ring) && ring.peers.includes(member))
-          this.#routes.detour(member, write, ring);
+        if (!this.#routes.linkWorks(member, audience) && audience.peers.includes(member))
+          this.#routes.detour(member, write, audience);
       }
     }
     const forwarded = kept.filter((write) => write.forwarded !== undefined);
@@ -102,7 +96,7 @@ export class KeptWrites {
   }
 
   /** Keeps the key of a local write that has not gone over every member's own link. */
-  keep(write: Write, { network, peers }: GossipRing, forwarded?: KeptWrite['forwarded']): void {
+  keep(write: Write, { network, peers }: Audience, forwarded?: KeptWrite['forwarded']): void {
     const forgotten = this.#numbers.keep(write, forwarded);
     if (forgotten === null) return;
     const wantsAll = (member: string): boolean =>
@@ -122,12 +116,12 @@ export class KeptWrites {
     tables: readonly string[] | undefined,
   ): void {
     const { clock, localName } = this.#state;
-    // Use the keyspace of owned entries. Every release knows it, so its ring has all members.
-    const ring = this.#rings.of(keyspaceOf(network, 'owner'));
-    if (clock.now() - ring.grewAt < NEW_MEMBER_MS) return;
+    // Use the keyspace of owned entries. Every release knows it, so its audience has all members.
+    const audience = this.#audiences.of(keyspaceOf(network, 'owner'));
+    if (clock.now() - audience.grewAt < NEW_MEMBER_MS) return;
     const isReached = (member: string): boolean =>
-      asked.has(member) && this.#links.isOpen(member) && this.#routes.linkWorks(member, ring);
-    for (const { members, recipients } of groupsOf(ring, localName).others) {
+      asked.has(member) && this.#links.isOpen(member) && this.#routes.linkWorks(member, audience);
+    for (const { members, recipients } of groupsOf(audience, localName).others) {
       if (!members.every(isReached)) continue;
       const unsent = members.flatMap(
         (member) => this.#outboxes.find(network, member)?.takeBack(recipients, tables) ?? [],

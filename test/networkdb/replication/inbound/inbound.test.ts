@@ -74,7 +74,7 @@ test('a packet continues in a later turn after a leave, or after many malformed 
 });
 
 test('the new events of a stream are relayed, although it ends with many known ones', () => {
-  // Beside Go, every write goes round the gossip ring.
+  // Beside Go, every write is gossiped on.
   const { cluster, self } = bench({ features: 'go', tables: { batchMs: 0 } });
   receive(self, encodeCompoundMessage(Array.from({ length: 600 }, () => tableEvent({}))));
   cluster.clock.runFor(10);

@@ -25,7 +25,7 @@ export const locationOf = (key: string): EntryLocation => ({
   key,
 });
 
-/** A node with a router and a writer. Its peers answer on their links, but acknowledge no packet. */
+/** A node with a router and a writer. Its peers answer on their links, but answer no packet. */
 export class BareRouter extends BareNode {
   readonly links: ScriptedLinks = new ScriptedLinks(this.state);
   readonly router: Router;

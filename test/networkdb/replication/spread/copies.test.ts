@@ -61,28 +61,10 @@ slow(
   },
 );
 
-// @shows saving-20
-slow(
-  'a writer that flushes a moment after each write soon sends no packets, until it stops flushing',
-  async () => {
-    await withMembers(3, async (world, members) => {
-      const [writer] = members;
-      await confirm(world, writer, 10, 50);
-      assert.equal(counted(members, 'tables.sent.packets'), 2 * 2);
-      assert.equal(extraCopies(members, 10), 2 * 2);
-      for (const key of ['by link', 'by packet']) {
-        writer.table.set(key, 'x');
-        await world.sleep(1_500);
-      }
-      assert.equal(counted(members, 'tables.sent.packets'), 3 * 2);
-    });
-  },
-);
-
 for (const isFlushed of [true, false]) {
   for (const broken of ['one path', 'all connections of a member']) {
-    const what = isFlushed ? 'a flushed write' : 'a write whose flush does not come';
-    slow(`${what} is no later than a repeated packet, if ${broken} just broke`, async () => {
+    const what = isFlushed ? 'a flushed write' : 'a write without a flush';
+    slow(`${what} is one gossip interval late, if ${broken} just broke`, async () => {
       await withMembers(4, async (world, [writer, cutOff, ...others]) => {
         await confirm(world, writer, 2);
         if (broken === 'one path') world.cut(writer.node, cutOff.node);
@@ -91,7 +73,11 @@ for (const isFlushed of [true, false]) {
             world.cut(node, cutOff.node, 'both', 'streams');
         writer.table.set('key', 'x');
         if (isFlushed) await writer.network.flush({ members: 1 });
-        atMost(await timeUntil(world, () => cutOff.table.has('key'), 300), 210, 'ms');
+        atMost(
+          await timeUntil(world, () => cutOff.table.has('key'), 300),
+          isFlushed ? 210 : 240,
+          'ms',
+        );
       });
     });
   }
@@ -169,29 +155,16 @@ async function loseSegment(world: World, writer: Member, member: Member): Promis
   return isLate;
 }
 
-slow('flushed writes also go in packets while loss is heavy', async () => {
+slow('flushed writes also go in packets for a while after a loss', async () => {
   await withMembers(3, async (world, members) => {
     const [writer, lossy] = members;
     await confirm(world, writer, 2);
-    for (let at = 0; at < 4; at += 1) await loseSegment(world, writer, lossy);
+    assert.equal(await loseSegment(world, writer, lossy), true);
     assert.equal(await loseSegment(world, writer, lossy), false);
-    await world.sleep(20_000);
+    await world.sleep(30_000);
     const before = extraCopies(members, 0);
     await confirm(world, writer, 5);
     assert.equal(extraCopies(members, 5), before);
-  });
-});
-
-slow('under slight loss, only the flushed writes that are lost go in packets', async () => {
-  await withMembers(3, async (world, members) => {
-    const [writer, lossy] = members;
-    await confirm(world, writer, 2);
-    for (let at = 0; at < 6; at += 1) {
-      await loseSegment(world, writer, lossy);
-      const before = extraCopies(members, 0);
-      await confirm(world, writer, 25);
-      assert.equal(extraCopies(members, 25), before);
-    }
   });
 });
 

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { asKeyspace, encodeCapabilities, encodeProfile } from '../../../../src/codec/index.ts';
 import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts';
 import { groupsOf, membersAmong } from '../../../../src/networkdb/replication/spread/groups.ts';
-import type { GossipRing } from '../../../../src/networkdb/replication/spread/gossip-ring.ts';
+import type { Audience } from '../../../../src/networkdb/replication/spread/audience.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { atMost } from '../../../support/costs.ts';
@@ -48,33 +48,23 @@ const counted = (nodes: readonly FakeNode[], name: string): number =>
   nodes.reduce((sum, { engine }) => sum + (engine.stats().counters[name] ?? 0), 0);
 
 test('the ranges of the groups name each member once, whatever list a member has', () => {
-  const ringOf = (names: string[]) =>
-    ({ ownZone: '', peers: names, zones: new Map([['', names]]) }) as unknown as GossipRing;
+  const audienceOf = (names: string[]) =>
+    ({ ownZone: '', peers: names, zones: new Map([['', names]]) }) as unknown as Audience;
   const all = Array.from({ length: 200 }, (_, n) => `m${100 + n}`);
-  const { ownGroup, others } = groupsOf(ringOf(all.filter((_, n) => n % 7 !== 0)), 'writer');
+  const { ownGroup, others } = groupsOf(audienceOf(all.filter((_, n) => n % 7 !== 0)), 'writer');
   assert.ok(others.every(({ members }) => members.length >= 12 && members.length <= 24));
-  const served = others.flatMap(({ recipients }) => membersAmong(ringOf(all), recipients));
+  const served = others.flatMap(({ recipients }) => membersAmong(audienceOf(all), recipients));
   const belowOwnGroup = all.filter((name) => name < (ownGroup[0] as string));
   assert.deepEqual(served, belowOwnGroup);
 });
 
 // @shows saving-11
-slow('a write enters each other zone once by link, and only a few times by packets', () => {
-  const { cluster, nodes, writer, write, lacking } = start();
+slow('a write enters each other zone once by link', () => {
+  const { nodes, writer, write, lacking } = start();
   write('large');
   assert.deepEqual(lacking('large', 50), []);
   atMost(counted([writer], 'tables.sent.events'), 11 + 2, 'copies from the writer');
   atMost(counted(nodes, 'tables.sent.events'), 35, 'copies');
-  let across = 0;
-  const packet = cluster.packet.bind(cluster);
-  cluster.packet = (from, to, bytes) => {
-    if (bytes.length > 500 && zoneOf(from.localName) !== zoneOf(to)) across += 1;
-    packet(from, to, bytes);
-  };
-  write('small', 500);
-  assert.deepEqual(lacking('small', 50), []);
-  cluster.clock.runFor(2_000);
-  assert.ok(across <= 14, `${across} of ${counted(nodes, 'tables.sent.packets')}`);
 });
 
 // @shows convergence-3

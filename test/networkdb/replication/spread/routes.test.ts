@@ -19,9 +19,6 @@ function inGroups(): BareRouter {
   return node;
 }
 
-const stopAnswering = (node: BareRouter, ...members: string[]): unknown =>
-  Object.assign(node.router.gossip, { unanswering: () => members });
-
 test('a large write is counted if it has recipients, and takes no transport with bulk-only', () => {
   const nodes = [
     new BareRouter({}, ['a']),
@@ -70,7 +67,7 @@ test('a write that takes links ends the gossip of an older write to its key', ()
 });
 
 test('a received write is gossiped on only if its sender may not reach everybody', () => {
-  const paths: EventPath[] = ['gossip', 'bulk-sync', 'direct', 'stream', 'link', 'repair'];
+  const paths: EventPath[] = ['gossip', 'bulk-sync', 'straight', 'stream', 'link', 'repair'];
   for (const [other, relayed] of [
     [{}, ['gossip', 'bulk-sync']],
     [GO, ['gossip', 'bulk-sync', 'stream', 'link', 'repair']],
@@ -111,31 +108,6 @@ test("a large value from Go's bulk sync is passed on to everybody but its owner"
   node.add(['a'], GO);
   node.router.relay(node.received('k', LARGE), 'bulk-sync');
   assert.deepEqual([node.waysOf('k'), node.counted('oversize.events')], [['link b'], 1]);
-});
-
-test('a member that acknowledges no packets gets own and relayed writes over its link too', () => {
-  const node = new BareRouter({}, ['a', 'b', 'c']);
-  stopAnswering(node, 'b');
-  node.set('own');
-  assert.deepEqual(node.waysOf('own'), ['link b', 'packets']);
-  node.router.relay(node.received('k'), 'gossip');
-  assert.deepEqual(node.waysOf('k'), ['link b', 'packets']);
-  stopAnswering(node, 'a', 'c');
-  node.set('cut off');
-  assert.deepEqual(node.waysOf('cut off'), ['link a', 'link b', 'link c', 'packets']);
-});
-
-test('a write that a member has not acknowledged goes over its link, or over all if no neighbour answers', () => {
-  for (const isCutOff of [false, true]) {
-    const node = new BareRouter({}, ['a']);
-    node.run(3_000);
-    node.set('k');
-    node.run(1);
-    node.add(['b']);
-    Object.assign(node.router.gossip, { isCutOff: () => isCutOff });
-    const links = node.waysOf('k', 3_000).filter((way) => way !== 'packets');
-    assert.deepEqual(links, isCutOff ? ['link a', 'link b'] : ['link a']);
-  }
 });
 
 test('a write is forwarded to the named members, but not back to its sender', () => {

@@ -1,33 +1,24 @@
 import type { Keyspace } from '../../../../codec/index.ts';
 import { retransmitLimit } from '../../../../memberlist/index.ts';
-import type { Address } from '../../../../runtime/index.ts';
-import { sameAddress } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
-import type { GossipRing, GossipRings, Side } from '../gossip-ring.ts';
-import { SIDES } from '../gossip-ring.ts';
+import type { Audience, Audiences } from '../audience.ts';
 
 /*
- * The table events that wait to be gossiped to the members of one keyspace. Each member has two neighbours in the
- * gossip ring (`spread/gossip-ring.ts`). There are six lists:
+ * The table events that wait for a packet to the members of one keyspace. There are four lists:
  *
- *   direct           local writes for a small network: sent to each member, and retransmitted by `gossip/direct.ts`
- *   own              other local writes: sent to both neighbours and random members, then always
- *                    retransmitted to random members up to the limit
- *   relay            peers' events that arrived by packet and have not been relayed yet
- *   streamed         peers' events that arrived by link, stream or sync, and will be relayed in a batch
- *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
- *                    the limit is reached
+ *   straight   local writes that go to each member (`straight/straight.ts`)
+ *   own        other local writes, which are gossiped
+ *   relay      peers' events that arrived by gossip, and are gossiped on
+ *   streamed   peers' events that arrived by link, stream or sync, and will be relayed in a batch
  *
- * The periodic comparison of tables (`repair/`) also finds missed events, but is too slow to replace the last two
- * lists: under packet loss, some events would take seconds.
+ * A gossiped event stays in its list until it has been sent as often as the size of the network demands.
  *
- * Invariant: an event is in one of the first four lists until its first send, and only the newest
- * event of each key is queued.
+ * Invariant: only the newest event of each key is queued.
  */
 
-type Context = Uses<'clock' | 'counters' | 'limits' | 'membership' | 'nodes' | 'options'>;
+type Context = Uses<'clock' | 'limits' | 'membership' | 'options'>;
 
 /** Maximum overhead per part of a compound. Exact for parts of 128 bytes to 16 KiB. */
 const PART_OVERHEAD_BYTES = 6;
@@ -41,26 +32,14 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 /** Overhead of a table event that is alone in its packet. */
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
-/**
- * Until the ring is stable (`STABLE_AFTER_MS`), an event is sent at least this many times to a neighbour that does not
- * send it back. At 25% loss, all these sends fail for 1 event in 65,000.
- */
-const NEIGHBOUR_SENDS = 8;
-
-/** After this long without a new member, the ring counts as stable: all members are assumed to see the same one. */
-const STABLE_AFTER_MS = 5_000;
-
-/** In a stable ring, an event gets only this share of its sends. For example, a neighbour gets 5 instead of 8. */
-const STABLE_SHARE = 0.6;
-
 /** How many events may be skipped because they do not fit in the rest of a packet. */
 const LOOKAHEAD = 16;
 
 /** Lists of unsent events: local writes, and peers' writes by how they arrived. */
-export type FreshList = 'direct' | 'own' | 'relay' | 'streamed';
+export type FreshList = 'straight' | 'own' | 'relay' | 'streamed';
 
 /** Lists of events to retransmit. */
-export type RepeatList = 'own' | Side;
+export type RepeatList = 'own' | 'relay';
 
 type TableKey = Pick<EntryLocation, 'table' | 'key'>;
 
@@ -71,35 +50,30 @@ export interface WaitingEvent extends TableKey {
   readonly sends: number;
   /** Time of the last send. Meaningless while `sends` is 0. */
   readonly sentAt: number;
-  /** The neighbours that sent it to us before our first send. */
-  ackedBy: Side | 'both' | null;
 }
 
-/** The gossip queue of one keyspace. */
+/** The packet queue of one keyspace. */
 export class Broadcasts {
   readonly keyspace: Keyspace;
-  readonly lists: Readonly<Record<FreshList | Side, EventList>>;
+  readonly lists: Readonly<Record<FreshList, EventList>>;
   readonly #all: readonly EventList[];
   readonly #state: Context;
-  readonly #rings: GossipRings;
-  /** When a neighbour last needed a retransmission. */
-  #lossSeenAt = -Infinity;
+  readonly #audiences: Audiences;
 
-  constructor(state: Context, keyspace: Keyspace, rings: GossipRings) {
+  constructor(state: Context, keyspace: Keyspace, audiences: Audiences) {
     this.#state = state;
-    this.#rings = rings;
+    this.#audiences = audiences;
     this.keyspace = keyspace;
     const onFull = (): void =>
       state.limits.reached('maxQueuedEvents', { network: networkOf(keyspace) });
     const list = (): EventList => new EventList(state.options.limits.maxQueuedEvents, onFull);
-    const fresh = { direct: list(), own: list(), relay: list(), streamed: list() };
-    this.lists = { ...fresh, next: list(), previous: list() };
+    this.lists = { straight: list(), own: list(), relay: list(), streamed: list() };
     this.#all = Object.values(this.lists);
   }
 
   /** The members to which this queue's events go. */
-  get ring(): GossipRing {
-    return this.#rings.of(this.keyspace);
+  get audience(): Audience {
+    return this.#audiences.of(this.keyspace);
   }
 
   /** Length of the longest list. */
@@ -107,25 +81,21 @@ export class Broadcasts {
     return this.#all.reduce((most, { length }) => Math.max(most, length), 0);
   }
 
-  /** Events that wait to be relayed. An event queued for both neighbours counts once. */
+  /** Events that wait to be relayed. */
   get relayLength(): number {
-    const { relay, streamed, next, previous } = this.lists;
-    return relay.length + streamed.length + Math.max(next.length, previous.length);
+    return this.lists.relay.length + this.lists.streamed.length;
   }
 
   /** Whether any events await retransmission. */
   get hasRepeats(): boolean {
-    const { own, next, previous } = this.lists;
-    return own.repeatBytes > 0 || next.length > 0 || previous.length > 0;
+    return this.lists.own.repeatBytes > 0 || this.lists.relay.repeatBytes > 0;
   }
 
-  /** Queues an event, replacing older ones for its key. @param from - the source of its packet */
-  add(list: FreshList, { table, key }: TableKey, message: Uint8Array, from?: Address): void {
-    const ackedBy = from === undefined ? null : this.#sideOf(from);
-    const event = { table, key, message, sends: 0, sentAt: 0, ackedBy };
-    const target = this.lists[list];
-    for (const each of this.#all) if (each !== target) each.delete(event);
-    target.put(event);
+  /** Queues an event, replacing older ones for its key. */
+  add(list: FreshList, { table, key, message }: Queued): void {
+    const event = { table, key, message, sends: 0, sentAt: 0 };
+    this.forget(event);
+    this.lists[list].put(event);
   }
 
   /**
@@ -136,56 +106,27 @@ export class Broadcasts {
     for (const each of this.#all) each.delete(location);
   }
 
-  /** Stops retransmitting an event to a neighbour that has sent us a copy. */
-  acknowledge(location: TableKey, from: Address): void {
-    const side = this.#sideOf(from);
-    if (side === null) return;
-    const unsent = this.lists.relay.get(location);
-    if (unsent !== undefined) unsent.ackedBy = (unsent.ackedBy ?? side) === side ? side : 'both';
-    else if (this.lists[side].delete(location)) this.#state.counters.add('tables.relay.confirmed');
-  }
-
-  /** Merges `previous` into `next` when only one neighbour remains. */
-  joinSides(): void {
-    const { next, previous } = this.lists;
-    for (const event of previous.take({ sentUntil: Infinity })) {
-      if (next.get(event) === undefined) next.put(event);
-    }
-  }
-
   /** Takes one packet of unsent events, local ones first, and queues their retransmissions. */
   takeFresh(): WaitingEvent[] {
     const budget = this.#packetBudget();
     const own = this.lists.own.take(budget);
     for (const { message } of own) budget.limitBytes -= message.length + PART_OVERHEAD_BYTES;
-    const events = own.concat(this.lists.relay.take(budget));
-    this.#retransmit('own', own);
-    const { ring } = this;
-    for (const side of SIDES) {
-      if (ring[side] === undefined) continue;
-      const unacked = events.filter(({ ackedBy }) => ackedBy !== side && ackedBy !== 'both');
-      this.#retransmit(side, unacked);
-    }
-    return events;
+    const relayed = this.lists.relay.take(budget);
+    this.retransmit('own', own);
+    this.retransmit('relay', relayed);
+    return own.concat(relayed);
   }
 
-  /** Takes unsent events for one direct packet, which takes `overheadBytes` itself. */
-  takeDirect(overheadBytes: number): WaitingEvent[] {
-    const budget = this.#packetBudget();
-    return this.lists.direct.take({ ...budget, limitBytes: budget.limitBytes - overheadBytes });
-  }
-
-  /** Given the events just taken from a list, returns those for which this is the last send. */
-  lastSends(list: RepeatList, events: readonly WaitingEvent[]): WaitingEvent[] {
-    const limit = this.#sendLimit(list);
-    return events.filter(({ sends }) => sends + 1 >= limit);
+  /** Takes events for one straight packet. */
+  takeStraight(roomBytes: number): WaitingEvent[] {
+    const limitBytes = roomBytes - COMPOUND_OVERHEAD_BYTES;
+    return this.lists.straight.take({ overheadBytes: PART_OVERHEAD_BYTES, limitBytes });
   }
 
   /** Takes one packet of events that were last sent at or before `sentUntil`. */
   takeRepeats(list: RepeatList, sentUntil: number): WaitingEvent[] {
     const events = this.lists[list].take(this.#packetBudget(sentUntil));
-    if (list !== 'own' && events.length > 0) this.#lossSeenAt = this.#state.clock.now();
-    this.#retransmit(list, events);
+    this.retransmit(list, events);
     return events;
   }
 
@@ -198,40 +139,31 @@ export class Broadcasts {
    * Queues an event for retransmission in packets, because no connection could deliver it. Does nothing if its key is
    * already queued.
    */
-  requeue(
-    list: 'own' | 'relay',
-    { table, key, message }: TableKey & Pick<WaitingEvent, 'message'>,
-  ): void {
-    const event = { table, key, message, sends: 0, sentAt: 0, ackedBy: null };
-    if (this.#all.some((each) => each.get(event) !== undefined)) return;
-    for (const target of list === 'own' ? [list] : SIDES) this.#retransmit(target, [event]);
+  requeue(list: RepeatList, { table, key, message }: Queued): void {
+    const event = { table, key, message, sends: 0, sentAt: 0 };
+    if (this.#all.every((each) => each.get(event) === undefined)) this.retransmit(list, [event]);
   }
 
   /** Counts a send of each event, and queues those that have sends left. */
-  #retransmit(list: RepeatList, events: readonly WaitingEvent[]): void {
+  retransmit(list: RepeatList, events: readonly WaitingEvent[]): void {
     if (events.length === 0) return;
     const limit = this.#sendLimit(list);
     const sentAt = this.#state.clock.now();
-    for (const { table, key, message, sends, ackedBy } of events) {
+    for (const { table, key, message, sends } of events) {
       if (sends + 1 < limit)
-        this.lists[list].put({ table, key, message, sends: sends + 1, sentAt, ackedBy });
+        this.lists[list].put({ table, key, message, sends: sends + 1, sentAt });
     }
   }
 
   /**
-   * Returns how many times an event of this list is sent in all. A stable ring reaches every member whatever its size,
-   * and the periodic comparison of tables repairs the rare miss. So the limit is then lower, and does not grow with the
-   * number of members. Local writes keep the full limit while packets are being lost, because their extra sends shorten
-   * the slowest deliveries.
+   * Returns in how many rounds an event is sent. A relayed one makes `retransmitLimit` packets, as in Go. A local write
+   * gets as many whole rounds, because nobody else has it yet.
    */
   #sendLimit(list: RepeatList): number {
-    const { clock, options } = this.#state;
-    const { allCurrent, grewAt, holders } = this.ring;
-    const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
-    const stableSince = list === 'own' ? Math.max(grewAt, this.#lossSeenAt) : grewAt;
-    return allCurrent && clock.now() - stableSince >= STABLE_AFTER_MS
-      ? Math.ceil(STABLE_SHARE * Math.max(minSends, options.retransmitMult))
-      : Math.max(minSends, retransmitLimit(options.retransmitMult, holders.length));
+    const { gossipNodes, retransmitMult } = this.#state.options;
+    const { length } = this.audience.peers;
+    const limit = retransmitLimit(retransmitMult, length + 1);
+    return list === 'own' ? limit : Math.ceil(limit / Math.max(1, Math.min(gossipNodes, length)));
   }
 
   #packetBudget(sentUntil?: number): Required<TakeBudget> {
@@ -239,17 +171,9 @@ export class Broadcasts {
     const maxEventBytes = limitBytes - PART_OVERHEAD_BYTES;
     return { overheadBytes: PART_OVERHEAD_BYTES, limitBytes, maxEventBytes, sentUntil };
   }
-
-  #sideOf(from: Address): Side | null {
-    const { ring } = this;
-    for (const side of SIDES) {
-      const name = ring[side];
-      const record = name === undefined ? undefined : this.#state.nodes.get(name);
-      if (record !== undefined && sameAddress(record.address, from)) return side;
-    }
-    return null;
-  }
 }
+
+type Queued = TableKey & Pick<WaitingEvent, 'message'>;
 
 /** Limits for one `take`. By default it takes all events that were never sent. */
 export interface TakeBudget {

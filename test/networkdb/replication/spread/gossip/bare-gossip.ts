@@ -1,19 +1,18 @@
-import type { DirectPacket } from '../../../../../src/codec/index.ts';
 import {
   asKeyspace,
   compoundParts,
-  decodeDirectPacket,
   decodeGossip,
+  decodeStraightPacket,
   decodeTableEvent,
   encodeTableEventMessage,
   GOSSIP_TYPE,
-  NO_BYTES,
 } from '../../../../../src/codec/index.ts';
 import { GoBridge } from '../../../../../src/networkdb/go/index.ts';
 import type { TablesOptions } from '../../../../../src/networkdb/index.ts';
 import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { FreshList } from '../../../../../src/networkdb/replication/spread/gossip/broadcasts.ts';
 import { GossipSender } from '../../../../../src/networkdb/replication/spread/gossip/gossip.ts';
+import { StraightPackets } from '../../../../../src/networkdb/replication/spread/straight/straight.ts';
 import { PLAIN } from '../../../../../testkit/plain-write.ts';
 import type { Sent } from '../../bare-node.ts';
 import { BareNode } from '../../bare-node.ts';
@@ -26,26 +25,21 @@ export interface WriteOptions {
   readonly network?: string;
 }
 
-/** A node with only the gossip transport. Its peers answer nothing unless the test does so for them. */
+/** A node with only the packet transport. Its peers answer nothing unless the test does so for them. */
 export class BareGossip extends BareNode {
   readonly gossip: GossipSender;
-  /** What was rerouted as unanswered, each as `member key`. */
-  readonly unanswered: string[] = [];
+  readonly straight: StraightPackets;
   /** Takes the writes of a backlog. While it is null, they stay in packets. */
   onBacklog: ((write: Write) => void) | null = null;
 
   constructor(options: Partial<TablesOptions> = {}, isStarted = true) {
     super(options);
+    this.straight = new StraightPackets(this.state, this.audiences, () => undefined);
     this.gossip = new GossipSender(
       this.state,
-      this.rings,
-      {
-        backlog: () => this.onBacklog,
-        unanswered: (member, locations) => {
-          for (const { key } of locations) this.unanswered.push(`${member} ${key}`);
-        },
-      },
-      () => false,
+      this.audiences,
+      this.straight,
+      () => this.onBacklog,
       new GoBridge(this.state, {} as never),
     );
     if (isStarted) this.gossip.start();
@@ -72,12 +66,6 @@ export class BareGossip extends BareNode {
     for (let at = 0; at < count; at += 1)
       this.gossip.add(list, this.write(`k${at}`, { bytes: 1_000 }));
   }
-
-  /** Gives the gossip sender a direct packet, by default an empty one from `a`. @returns the writes for this node */
-  receive(fields: Partial<DirectPacket>): Uint8Array {
-    const empty = { from: 'a', to: '', via: '', number: 0, acknowledged: [], writes: NO_BYTES };
-    return this.gossip.direct.receive({ ...empty, ...fields });
-  }
 }
 
 /** A started gossip sender with default options, whose peers are of this release. */
@@ -87,16 +75,15 @@ export function among(...peers: string[]): BareGossip {
   return node;
 }
 
-export const isDirect = ({ message }: Sent): boolean =>
-  decodeGossip(message).type === GOSSIP_TYPE.direct;
-
-export const directOf = ({ message }: Sent): DirectPacket =>
-  decodeDirectPacket(decodeGossip(message).data);
+export const isStraight = ({ message }: Sent): boolean =>
+  decodeGossip(message).type === GOSSIP_TYPE.straight;
 
 /** The writes in a packet of any kind, each as `key@time`. */
 export function writesIn({ message }: Pick<Sent, 'message'>): string[] {
+  if (message.length === 0) return [];
   const { type, data } = decodeGossip(message);
-  if (type === GOSSIP_TYPE.direct) return writesIn({ message: decodeDirectPacket(data).writes });
+  if (type === GOSSIP_TYPE.straight)
+    return writesIn({ message: decodeStraightPacket(data).writes });
   if (type === GOSSIP_TYPE.compound)
     return [...compoundParts(data)].flatMap((part) => writesIn({ message: part }));
   const { key, time } = decodeTableEvent(data);

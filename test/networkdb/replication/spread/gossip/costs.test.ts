@@ -1,13 +1,12 @@
 // What idling and occasional writes cost, in counts. On a real host each timer and each packet wakes a process.
 import assert from 'node:assert/strict';
 
-import { writeUnderLoss } from '../../../../../benchmarks/situations/loss.bench.ts';
 import type { World } from '../../../../../src/simulator/index.ts';
 import { simulate } from '../../../../../src/simulator/index.ts';
 import { atMost, costOf, timeUntil } from '../../../../support/costs.ts';
 import { slow } from '../../../../support/slow.ts';
 import type { Member } from '../outboxes/members.ts';
-import { counted, memberOf, withMembers } from '../outboxes/members.ts';
+import { memberOf, withMembers } from '../outboxes/members.ts';
 
 async function write(world: World, { table }: Member, count: number, gapMs: number): Promise<void> {
   for (let at = 0; at < count; at += 1) {
@@ -43,94 +42,6 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
     },
   );
 }
-
-for (const { gapMs, acks } of [
-  { gapMs: 100, acks: 2 },
-  { gapMs: 500, acks: 4 },
-]) {
-  // @shows saving-8
-  slow(
-    `a write every ${gapMs} ms fires no timer, and costs five members at most ${4 + acks} packets`,
-    async () => {
-      await withMembers(5, async (world, [writer, ...others]) => {
-        await world.sleep(10_000);
-        const count = 20_000 / gapMs;
-        const idle = await costOf(world, () => world.sleep(20_000));
-        const busy = await costOf(world, () => write(world, writer, count, gapMs));
-        const per = (what: 'packets' | 'timers' | 'turns'): number =>
-          (busy[what] - idle[what]) / count;
-        atMost(Math.round(per('packets')), 4 + acks, 'packets');
-        for (const { table } of others) assert.equal(table.size, count);
-        assert.ok(per('timers') < 0.4, `${per('timers')} timers`);
-        assert.ok(per('turns') < 1.7, `${per('turns')} turns`);
-      });
-    },
-  );
-}
-
-// @shows saving-9
-slow('slight loss costs slightly more packets, and heavy loss delays few writes', async () => {
-  const clean = await writeUnderLoss(5, 0, 100);
-  for (const [lossRate, limit] of [
-    [0.001, 1.05],
-    [0.01, 1.3],
-  ] as const) {
-    const { packets } = await writeUnderLoss(5, lossRate, 600);
-    assert.ok(packets <= limit * clean.packets, `${packets} packets at ${lossRate}`);
-  }
-  const { meanMs, p99Ms } = await writeUnderLoss(5, 0.1, 600);
-  assert.ok(meanMs < 4 && p99Ms < 5, `mean ${meanMs} ms, 99 % within ${p99Ms} ms`);
-});
-
-// @shows saving-9
-slow('writes take detours at once for as long as a path is broken, and no longer', async () => {
-  await withMembers(3, async (world, [a, b]) => {
-    world.network.cut(a.node.host, b.node.host, 'both', 'packets');
-    await write(world, a, 1, 1_000);
-    for (let size = 2; size < 6; size += 1) {
-      await write(world, a, 1, 5);
-      assert.equal(b.table.size, size);
-      await world.sleep(6_000);
-    }
-    world.heal();
-    await write(world, a, 1, 500);
-    const before = counted([a], 'tables.sent.packets');
-    await write(world, a, 1, 500);
-    atMost(counted([a], 'tables.sent.packets') - before, 2, 'packets');
-  });
-});
-
-slow('a member that two others cannot hear gets each write, without retransmissions', async () => {
-  for (const blocked of [0, 1]) {
-    await withMembers(4, async (world, [a, b, ...thirds]) => {
-      for (const { node } of [a, thirds[blocked] as Member]) {
-        world.network.cut(b.node.host, node.host, 'oneWay', 'packets');
-      }
-      await world.sleep(5_000);
-      await write(world, a, 10, 150);
-      const before = counted([a], 'tables.sent.packets');
-      await write(world, a, 20, 150);
-      // One packet to each member and two detours, without a retransmission.
-      atMost(counted([a], 'tables.sent.packets') - before, 20 * 5, 'packets');
-      assert.equal(b.table.size, 30);
-    });
-  }
-});
-
-// @shows saving-9
-slow('one path that loses much gets detours, although the others lose nothing', async () => {
-  await withMembers(8, async (world, [a, b]) => {
-    world.network.setLink(a.node.host, b.node.host, { lossRate: 0.25 });
-    await write(world, a, 40, 100);
-    let lateCount = 0;
-    for (let at = 0; at < 60; at += 1) {
-      const key = `key-${world.now}`;
-      await write(world, a, 1, 100);
-      if (!b.table.has(key)) lateCount += 1;
-    }
-    assert.ok(lateCount <= 2, `${lateCount} of 60 were late`);
-  });
-});
 
 // @shows saving-12
 slow('sustained writes leave packets for links, which wake members less often', async () => {
@@ -181,8 +92,7 @@ slow('an idle member does not measure its paths every minute', async () => {
   });
 });
 
-// @shows saving-11
-slow('among zones, a gossiped write crosses one slow path on its way to each member', async () => {
+slow('among zones, a write crosses one slow path on its way to each member', async () => {
   await simulate({ seed: 1, nodes: 0 }, async (world) => {
     const zoneOf = (at: number): string => `z${at % 6}`;
     for (let at = 0; at < 18; at += 1)

@@ -20,7 +20,6 @@ const put = (
     message: new Uint8Array(o.size ?? 10),
     sends: o.sends ?? 0,
     sentAt: o.at ?? 0,
-    ackedBy: null,
   });
 };
 

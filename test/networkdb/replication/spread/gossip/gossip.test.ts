@@ -9,10 +9,9 @@ import { encode, FakeCluster } from '../../../../../testkit/peers/fake-membershi
 import { atMost } from '../../../../support/costs.ts';
 import { slow, smallOr } from '../../../../support/slow.ts';
 
-/* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
+/* Writes in packets: retransmits, relaying by stream, and failures. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
-/** Too many for direct packets, so that writes take the gossip ring. */
 const MANY = [...NAMES, ...'jklmnopq'.split('')];
 const OFF = { bulkSyncIntervalMs: false } as const;
 
@@ -32,8 +31,8 @@ const killAll = (nodes: readonly FakeNode[]): void => {
 };
 
 for (const { members, options, most } of [
-  { members: 'of this library', options: {}, most: 3.6 },
-  { members: 'of Go', options: { features: 'go' }, most: 4.5 },
+  { members: 'of this library', options: {}, most: 1 },
+  { members: 'of Go', options: { features: 'go' }, most: 12 },
 ] as const) {
   // @shows saving-10
   slow(
@@ -80,7 +79,7 @@ test('while members arrive, a write reaches one that its writer has not heard of
   cluster.clock.runFor(500);
   a.engine.events.nodeGone(unheard.asClusterNode());
   a.engine.writer.create(at('k'), encode('v'));
-  assert.ok(cluster.clock.runUntil(() => entries(unheard) === 1, 50));
+  assert.ok(cluster.clock.runUntil(() => entries(unheard) === 1, 250));
   killAll([...nodes, newcomer]);
 });
 
@@ -102,9 +101,9 @@ test('the first write after a pause arrives at once, and the next ones share a p
 });
 
 // @shows convergence-2
-test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
-  // Without links, so that packets alone must do it: in direct packets, and along the gossip ring.
-  for (const [seed, names] of [NAMES, NAMES, MANY].entries()) {
+test('at 25 % packet loss every member gets every write, at under two copies each', () => {
+  // Without links, so that packets alone must do it.
+  for (const [seed, names] of [NAMES.slice(0, 3), NAMES, MANY].entries()) {
     const cluster = new FakeCluster({ seed, links: false, loss: 0.25, tables: OFF });
     const nodes = cluster.startOn('prod', names);
     cluster.clock.runFor(3_000);
@@ -119,28 +118,9 @@ test('at 25 % packet loss every member gets every write, at under ten copies eac
       `seed ${seed}`,
     );
     const copies = sent(nodes) / (50 * (nodes.length - 1));
-    assert.ok(copies < 10, `${copies} copies, seed ${seed}`);
+    assert.ok(copies < 2, `${copies} copies, seed ${seed}`);
     killAll(nodes);
   }
-});
-
-slow('a member that only its neighbour can reach still gets the write', () => {
-  const cluster = new FakeCluster({ links: false, tables: OFF });
-  const nodes = cluster.startOn('prod', MANY);
-  const [a, b] = nodes;
-  assert.ok(a && b);
-  const real = cluster.packet.bind(cluster);
-  let lost = 0;
-  cluster.packet = (from, to, bytes) => {
-    // `b` receives every third packet from `a` and none from other nodes.
-    const isLost = to === 'b' && (from !== a || ++lost % 3 !== 0);
-    if (!isLost) real(from, to, bytes);
-  };
-  nodes[4]?.engine.writer.create(at('k'), encode('v'));
-  cluster.clock.runFor(3_000);
-  assert.equal(entries(b), 1);
-  assert.ok(lost > 0);
-  killAll(nodes);
 });
 
 slow('a newer write replaces one that is still queued', () => {
@@ -398,7 +378,6 @@ slow('the queue stays bounded at any event rate that the link can carry', () => 
       cluster.clock.runFor(100);
       lengths.push(a.engine.stats().queued.own);
     }
-    // An event stays queued for three ticks after its first send.
     const most = Math.max(...lengths);
     assert.ok(most <= perSecond, `${most} at ${perSecond} events a second to ${count} members`);
     killAll(nodes);

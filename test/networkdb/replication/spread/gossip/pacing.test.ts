@@ -8,16 +8,16 @@ import {
   PACKETS_PER_WINDOW,
 } from '../../../../../src/networkdb/replica/peers/pacing.ts';
 import { atMost } from '../../../../support/costs.ts';
-import { BareGossip, distinctWrites } from './bare-gossip.ts';
+import { BareGossip, distinctWrites, writesIn } from './bare-gossip.ts';
 
-for (const list of ['direct', 'own'] as const) {
-  const how = list === 'direct' ? 'in direct packets' : 'along the gossip ring';
+for (const list of ['straight', 'own'] as const) {
+  const how = list === 'straight' ? 'in straight packets' : 'by gossip';
 
   test(`writes ${how} and their retransmissions keep to maxBytesPerSecond, and are counted`, () => {
     const node = new BareGossip({ maxBytesPerSecond: 50_000 });
     node.add(['a', 'b']);
     node.fill(list, 60);
-    const sent = node.run(1_000);
+    const sent = node.run(1_000).filter((packet) => writesIn(packet).length > 0);
     const bytes = sent.reduce((sum, { message }) => sum + message.length, 0);
     // The credit of 100 ms at the start, and the last send may overdraw.
     assert.ok(bytes >= 50_000 && bytes <= 58_000, `${bytes} bytes`);

@@ -1,12 +1,12 @@
-import { ByteWriter } from '../bytes/byte-writer.ts';
-import { NO_BYTES } from '../bytes/bytes.ts';
-import { CopyingReader } from '../bytes/protobuf.ts';
-import { asCodecError } from '../errors.ts';
-import { requireName } from '../field-checks.ts';
-import { GOSSIP_TYPE, wrapGossip } from './envelope.ts';
+import { ByteWriter } from '../../bytes/byte-writer.ts';
+import { NO_BYTES } from '../../bytes/bytes.ts';
+import { CopyingReader } from '../../bytes/protobuf.ts';
+import { asCodecError } from '../../errors.ts';
+import { requireName } from '../../field-checks.ts';
+import { GOSSIP_TYPE, wrapGossip } from '../envelope.ts';
 
 /*
- * Table writes that are acknowledged and not gossiped on, and their acknowledgements. The fields are protobuf's:
+ * The small writes of a member of 2.0, and their acknowledgements. The fields are protobuf's:
  *
  *   0a from   12 to   1a via   20 number   (28 acknowledged)*   32 writes
  */
@@ -23,9 +23,6 @@ export interface DirectPacket {
   /** A table event or a compound of them, in its envelope. When decoded, a view of the input. */
   readonly writes: Uint8Array;
 }
-
-/** What a packet with writes takes beyond them and its two names. */
-export const DIRECT_OVERHEAD_BYTES = 24;
 
 const [FROM, TO, VIA, NUMBER, ACKNOWLEDGED, WRITES] = [0x0a, 0x12, 0x1a, 0x20, 0x28, 0x32];
 
