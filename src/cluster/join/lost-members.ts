@@ -39,6 +39,8 @@ export class LostMembers {
    * It starts at a random value, so that members take turns.
    */
   #due = 0;
+  /** What the last tick has added to `#due`. */
+  #share = 0;
   /** The last lost member whose address sent a packet in this tick. */
   #heard: Entry | null = null;
 
@@ -89,10 +91,22 @@ export class LostMembers {
     this.#byName.delete(name);
   }
 
-  heardFrom(from: Address): void {
+  /** @returns whether the next tick must look at a lost member that has sent a packet */
+  heardFrom(from: Address): boolean {
     for (const lost of this.#byName.values()) {
       if (sameAddress(lost.address, from)) this.#heard = lost;
     }
+    return this.#heard !== null;
+  }
+
+  /** How many ticks can be left out before it is this member's turn, unless a member is added or heard. */
+  get spareTicks(): number {
+    return Math.min(Math.ceil((1 - this.#due) / this.#share) - 1, MAX_PAUSE_TICKS);
+  }
+
+  /** Counts ticks that were left out. */
+  skip(ticks: number): void {
+    this.#due += ticks * this.#share;
   }
 
   /**
@@ -111,7 +125,8 @@ export class LostMembers {
     const pauseTicks = ({ since }: Entry): number =>
       Math.min(Math.max(1, (now - since) / this.#tickMs / PAUSES_WHILE_LOST), MAX_PAUSE_TICKS);
     const pingsPerTick = all.reduce((sum, lost) => sum + 1 / pauseTicks(lost), 0);
-    this.#due += pingsPerTick / Math.max(1, all.length, memberCount);
+    this.#share = pingsPerTick / Math.max(1, all.length, memberCount);
+    this.#due += this.#share;
     if (this.#due >= 1) {
       const overdue = (lost: Entry): number => (now - lost.pingedAt) / pauseTicks(lost);
       const first = all.reduce((a, b) => (overdue(b) > overdue(a) ? b : a));

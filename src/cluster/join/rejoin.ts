@@ -44,6 +44,8 @@ export class Rejoin {
   readonly lost: LostMembers;
   readonly #context: Context;
   #ticker: Ticker | null = null;
+  /** Set while the ticker sleeps, because other members have their turns. */
+  #rest: { readonly since: number; readonly timer: Timer } | null = null;
   #file: PeersFile | null = null;
   /** The timeout and the waiting callbacks of the first attempt to reach the saved peers. Null afterwards. */
   #firstSearch: { readonly timer: Timer; readonly waiting: (() => void)[] } | null = null;
@@ -87,6 +89,7 @@ export class Rejoin {
     // marked as outdated before it hears of the failure.
     this.#context.events.beforeFail = () => this.#context.seeds.memberFailed();
     listeners.on('fail', ({ name, host, port }) => {
+      this.#endRest();
       this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
       this.#ticker?.wake();
     });
@@ -106,6 +109,7 @@ export class Rejoin {
   }
 
   stop(): void {
+    this.#endRest();
     this.#ticker?.stop();
     this.#firstSearch?.timer.cancel();
     void this.#file?.close();
@@ -142,7 +146,7 @@ export class Rejoin {
     const now = ports.clock.now();
     if (this.#ping !== null && now < this.#ping.startedAt + 2 * config.probe.timeoutMs) return;
     const lost = this.lost.next(table.memberCount(), now);
-    if (lost === null) return;
+    if (lost === null) return this.#restUntilTurn();
     ownAddress.review();
     const address = ownAddress.currentAddress(lost.address);
     // Skip the address if another member now uses it.
@@ -160,6 +164,33 @@ export class Rejoin {
       if (outcome === 'answered' || isNewSeed) this.exchange(address);
     });
     this.#ping = { startedAt: now, cancel };
+  }
+
+  /** Call this for each packet. One from a lost member may end a partition. */
+  heardFrom(from: Address): void {
+    if (this.lost.heardFrom(from)) this.#endRest();
+  }
+
+  /** Without a rest, one failure would wake each member in every interval, for a day. */
+  #restUntilTurn(): void {
+    const { config, ports } = this.#context;
+    const ticks = this.lost.spareTicks;
+    if (ticks < MIN_REST_TICKS) return;
+    this.#ticker?.sleep();
+    const restMs = (ticks + 0.5) * (config.rejoin.reconnectIntervalMs || 0);
+    const timer = ports.clock.schedule(restMs, () => this.#endRest());
+    this.#rest = { since: ports.clock.now(), timer };
+  }
+
+  #endRest(): void {
+    if (this.#rest === null) return;
+    const { config, ports } = this.#context;
+    const { since, timer } = this.#rest;
+    this.#rest = null;
+    timer.cancel();
+    const tickMs = config.rejoin.reconnectIntervalMs || 1;
+    this.lost.skip(Math.floor((ports.clock.now() - since) / tickMs));
+    this.#ticker?.wake();
   }
 
   /** The addresses from the peers file, while this node is alone. */
@@ -188,3 +219,6 @@ const FIRST_SEARCH_MS = 3_000;
 
 /** Maximum members to contact when rejoining. One answer is enough. */
 const MAX_LAST_KNOWN = 8;
+
+/** A shorter rest would save no timer. */
+const MIN_REST_TICKS = 3;

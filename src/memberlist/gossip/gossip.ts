@@ -74,7 +74,7 @@ export class Gossip {
   /** Like `nudge`, for a newcomer announcement or a new peer. */
   nudgeNewcomers(): void {
     const { newcomers, ports, table } = this.#context;
-    this.#ticker?.wake();
+    if (this.#hasNews()) this.#ticker?.wake();
     if (!this.#isOpen || this.#newcomerPrompt !== null || !newcomers.hasFresh) return;
     if (table.neighbours().length === 0) return;
     const pauseMs = NEWCOMER_PAUSE_MS - (ports.clock.now() - this.#newcomersSentAt);
@@ -176,9 +176,13 @@ export class Gossip {
 
   /** Whether rounds have something to send, and somebody to send it to. A new peer wakes the ticker. */
   #hasWork(): boolean {
-    const { newcomers, sender, table } = this.#context;
-    if (!sender.mayHaveBroadcasts() && !newcomers.needsRounds) return false;
-    return table.neighbours().length > 0 || this.#targets().length > 0;
+    if (!this.#hasNews()) return false;
+    return this.#context.table.neighbours().length > 0 || this.#targets().length > 0;
+  }
+
+  #hasNews(): boolean {
+    const { newcomers, sender } = this.#context;
+    return newcomers.needsRounds || sender.mayHaveBroadcasts();
   }
 
   /**

@@ -114,6 +114,8 @@ export class NewsListener {
     const ack = this.#acks.get(teller) ?? this.#newAck(teller);
     if (ack.ids.length < MAX_NEWS_ITEMS) ack.ids.push(id);
     if (!isAgreed) ack.kind = 'differingAck';
+    // No other packet will go to a member that has left, and its stop waits for the ack.
+    if (teller.state === 'left') this.#context.sender.sendRiders([teller.address]);
   }
 
   #newAck(teller: MemberRecord): Ack {

@@ -1,5 +1,5 @@
 import type { ByteRange, KeptBytes, Keyspace } from '../../codec/index.ts';
-import { MAX_TEXT_BYTES } from '../../codec/index.ts';
+import { MAX_TEXT_BYTES, writeUint32 } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 
 /*
@@ -32,9 +32,8 @@ export function emptyChecksum(): Checksum {
 /** Encodes a checksum in 8 bytes. */
 export function encodeChecksum({ hashA, hashB }: Readonly<Checksum>): Uint8Array {
   const bytes = new Uint8Array(8);
-  const view = new DataView(bytes.buffer);
-  view.setInt32(0, hashA);
-  view.setInt32(4, hashB);
+  writeUint32(bytes, 0, hashA);
+  writeUint32(bytes, 4, hashB);
   return bytes;
 }
 

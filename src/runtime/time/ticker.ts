@@ -52,6 +52,13 @@ export class Ticker {
     this.#isSleeping = false;
   }
 
+  /** Leaves out the ticks until {@link wake}. Does nothing if it is not running. */
+  sleep(): void {
+    if (this.#timer === null) return;
+    this.stop();
+    this.#isSleeping = true;
+  }
+
   /** Resumes a sleeping ticker. Does nothing if it is running or stopped. */
   wake(): void {
     if (!this.#isSleeping) return;

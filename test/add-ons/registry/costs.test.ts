@@ -39,3 +39,21 @@ slow('after a kill, each follower pings one witness', () =>
     atMost((count('pings.answered') - before - others.length) / unlinked, 3, 'witnesses');
   }),
 );
+
+slow('a stop wakes each member by four timers at most', () =>
+  withFollowers(async ({ backend, world }) => {
+    const idle = await costOf(world, () => world.sleep(5_000));
+    const all = await costOf(world, () => Promise.all([backend.db.stop(), world.sleep(5_000)]));
+    atMost((all.timers - idle.timers) / SIZE, 4, 'timers');
+  }),
+);
+
+slow('the followers of a member that has failed sleep as before', () =>
+  withFollowers(async ({ backend, world }) => {
+    const idle = await costOf(world, () => world.sleep(10_000));
+    backend.node.crash();
+    await world.sleep(5_000);
+    const later = await costOf(world, () => world.sleep(10_000));
+    atMost((later.timers - idle.timers) / SIZE / 10, 0.5, 'timers in a second');
+  }),
+);

@@ -78,6 +78,19 @@ test('silence counts only while some instance answers, and a closed port always 
     assert.deepEqual(lists, ['n3,n4', 'n4', 'n3', 'n3,n4', 'n4', 'n3', '']);
   }));
 
+slow('an instance that is kept although its member has failed ends when that is forgotten', () =>
+  withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
+    const open = openly(gateway);
+    listsOf(open);
+    backend.node.pause(300_000);
+    await world.sleep(30_000);
+    assert.deepEqual(listed(open), [backend.name]);
+    await gateway.db.forget(backend.name);
+    await world.sleep(100);
+    assert.deepEqual(listed(open), []);
+  }),
+);
+
 slow(
   'a vanished instance is forgotten after a minute beside one that answers, unless it has returned',
   () =>

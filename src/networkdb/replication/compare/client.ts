@@ -42,6 +42,12 @@ export interface Request {
     keyspaces: Comparison['keyspaces'],
     done?: () => void,
   ): void;
+  /** Like `sendBehind`, for a message that fits a packet. The peers share its encoding and its seal. */
+  sendToAll(
+    peers: readonly string[],
+    events: readonly Uint8Array[],
+    keyspaces: Comparison['keyspaces'],
+  ): void;
   /**
    * Asks for the version vectors of each keyspace whose checksum matches. The peer answers only if at least one
    * checksum matches.
@@ -91,8 +97,7 @@ export function sendComparison(
   { events, done, sendStream }: Piggyback = NO_PIGGYBACK,
 ): boolean {
   const { counters, membership } = state;
-  const own = comparisonBytes(state, fields);
-  const bytes = events.length === 0 ? own : encodeCompoundMessage([...events, own]);
+  const bytes = behind(events, comparisonBytes(state, fields));
   counters.add('tables.comparisons.bytes', bytes.length);
   const fitsPacket = bytes.length <= membership.sender.packetRoomBytes;
   const isPacket = route === 'packets' && fitsPacket && typeof peer === 'string';
@@ -102,6 +107,10 @@ export function sendComparison(
   } else if (sendStream !== undefined) sendStream(bytes, (error) => done(error, 'stream'));
   else membership.sendStream(peer, bytes, (error) => done(error, 'stream'));
   return isPacket;
+}
+
+function behind(events: readonly Uint8Array[], comparison: Uint8Array): Uint8Array {
+  return events.length === 0 ? comparison : encodeCompoundMessage([...events, comparison]);
 }
 
 /** Sends comparison requests and matches the answers to them. */
@@ -138,6 +147,16 @@ export class ComparisonClient {
       send: (peer, keyspaces, settled = 0) => ask(peer, { settled, keyspaces }),
       sendBehind: (peer, events, keyspaces, done = () => undefined) =>
         void ask(peer, { keyspaces }, { events, done }),
+      sendToAll: (peers, events, keyspaces) => {
+        const state = this.#state;
+        const bytes = behind(
+          events,
+          comparisonBytes(state, { ...requestHead(state, number), keyspaces }),
+        );
+        for (const peer of peers) asked.add(peer);
+        state.counters.add('tables.comparisons.bytes', peers.length * bytes.length);
+        state.membership.sender.sendToMembers(peers, bytes);
+      },
       askForVectors: (peer, keyspaces) => void ask(peer, { keyspaces, wantsMemory: true }),
       cancel: () => this.#pending.delete(number),
     };

@@ -8,6 +8,7 @@ import {
   LAST_POSITION,
 } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+import { isReplicated } from '../../store/entry.ts';
 import type { EntryStore } from '../../store/store.ts';
 import type { Checksum } from '../../store/checksums.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
@@ -243,6 +244,12 @@ function* partsOf(
   if (onlyOwner !== undefined) {
     const group = store.findGroup(keyspace, onlyOwner);
     if (group !== undefined) yield { group, span: { after, upTo } };
+    return;
+  }
+  if (after.owner === upTo.owner) {
+    // Every member answers such a range in a poll, and need not sort all owners for it.
+    const group = store.findGroup(keyspace, after.owner);
+    if (group !== undefined && isReplicated(group)) yield { group, span: { after, upTo } };
     return;
   }
   const present = store.presentGroups(keyspace);

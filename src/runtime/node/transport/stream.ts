@@ -38,6 +38,8 @@ const HIGH_WATER_BYTES = 64 * 1024;
 const READ_BYTES = 64 * 1024;
 /** A quiet stream that stays open is probed this often, so that a firewall keeps it, or its loss is noticed. */
 const KEEPALIVE_MS = 20_000;
+/** Those probes are the dialler's job, and pass a firewall both ways. The other end probes only to find that it has gone. */
+const ACCEPTED_KEEPALIVE_MS = 90_000;
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
 
 /** The part of the transport that a stream uses. */
@@ -138,7 +140,8 @@ export class NodeStream implements StreamConnection {
     this.#isKeptOpen = true;
     this.#owner.keptOpen(this);
     this.#socket.setTimeout(0);
-    this.#socket.setKeepAlive(true, KEEPALIVE_MS);
+    const wasDialled = this.#dialTimer !== undefined;
+    this.#socket.setKeepAlive(true, wasDialled ? KEEPALIVE_MS : ACCEPTED_KEEPALIVE_MS);
   }
 
   destroy(): void {
