@@ -1,4 +1,5 @@
 import { copyFileSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
 import { outputOf, temporaryFolder } from './output.ts';
@@ -27,6 +28,11 @@ export async function installPackages(what: string, from: string, npm = 'npm'): 
     throw new Error(text, { cause });
   }
   return folder;
+}
+
+/** Loads an installed package by its folder, because its name may resolve only for `import`, as that of connect-redis does. */
+export function loadMain(folder: string, name: string): unknown {
+  return createRequire(import.meta.url)(join(folder, 'node_modules', name));
 }
 
 /** Names installed packages with their versions, as in `ioredis 5.9.1`. */

@@ -9,6 +9,7 @@ import type * as Sessions from '../../src/drivers/express-session/index.ts';
 import type * as Library from '../../src/index.ts';
 import type * as RateLimit from '../../src/add-ons/rate-limit/index.ts';
 import { loadRelease, releaseFolder } from '../../testkit/released.ts';
+import { loadMain } from '../framework/install.ts';
 import type { KeyStep, Setup, Side } from './messages.ts';
 import { isRelease } from './messages.ts';
 
@@ -99,7 +100,7 @@ function onRedis({ packages, redisHost, doesJobs }: Setup): Connect {
   const require = createRequire(join(packages, 'index.js'));
   const { createClient } = require('redis') as { createClient: (options: object) => RedisClient };
   const storeOf = (name: string) =>
-    (require(name) as { RedisStore: new (options: object) => Store }).RedisStore;
+    (loadMain(packages, name) as { RedisStore: new (options: object) => Store }).RedisStore;
   const [SessionStore, HitStore] = [storeOf('connect-redis'), storeOf('rate-limit-redis')];
   const open = () => createClient({ socket: { host: redisHost } }).connect();
   return async () => {

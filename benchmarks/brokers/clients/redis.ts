@@ -8,6 +8,7 @@ import type { Namespace } from 'socket.io';
 import type { Adapter } from 'socket.io-adapter';
 
 import { check } from '../../framework/bench.ts';
+import { loadMain } from '../../framework/install.ts';
 import type { Client, Payload, Place } from './client.ts';
 import { HOST, LocalCopies } from './client.ts';
 
@@ -106,10 +107,15 @@ export async function openRedis(place: Place, disableTouch: boolean): Promise<Cl
       return Promise.resolve(make(commands, events));
     },
     sessionStore: async () => {
-      const { RedisStore } = load('connect-redis') as {
+      const { RedisStore } = loadMain(packages, 'connect-redis') as {
         RedisStore: new (options: object) => Store;
       };
-      return new RedisStore({ client: await connect(false), disableTouch });
+      // connect-redis works only with node-redis.
+      const { createClient } = load('redis') as {
+        createClient: (options: object) => { connect(): Promise<unknown> };
+      };
+      const socket = { host: HOST, port, tls: true, ca: certificate };
+      return new RedisStore({ client: await createClient({ socket }).connect(), disableTouch });
     },
   };
 }
