@@ -32,11 +32,13 @@ export async function startCacheManager({ role, network }: Host) {
   return {
     page: async () => (await fetch(`${url}/page`)).text(),
     get: (key: string) => cache.get(key),
-    set: (key: string, value: unknown, ttl?: number) => cache.set(key, value, ttl),
+    set: (key: string, value: unknown, ...ttl: [number?]) => cache.set(key, value, ...ttl),
     wrap: (key: string) => cache.wrap(key, () => ({ loadedBy: role })),
     async keys() {
       const keys: unknown[] = [];
-      for await (const [key] of cache.stores[0]!.iterator!(undefined)) keys.push(key);
+      // Keyv 5 declares a parameter, and Keyv 6 none.
+      const store = cache.stores[0] as unknown as { iterator(): AsyncIterable<unknown[]> };
+      for await (const [key] of store.iterator()) keys.push(key);
       return keys;
     },
     delete: (key: string) => cache.del(key),
