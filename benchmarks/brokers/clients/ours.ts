@@ -14,6 +14,10 @@ export async function openOurs({ index, size, port }: Place): Promise<Client> {
     bindPort: 0,
     encryption: { keys: [new Uint8Array(32).fill(1)] },
   });
+  // A round that has lost a message can only time out. Its error then quotes this line.
+  db.on('messagesLost', ({ from, to, reason }) =>
+    console.error(`lost ${from} to ${to}: ${reason}`),
+  );
   if (port !== 0) await db.join([`${HOST}:${port}`]);
   const network = await db.joinNetwork('bench');
   const codec = json<Payload>();
