@@ -16,6 +16,11 @@ export function crc32(bytes: Uint8Array): number {
   return continueCrc32(0, bytes);
 }
 
+/** CRC-32 of a text in UTF-8. */
+export function crc32OfText(text: string): number {
+  return nativeCrc32(text);
+}
+
 /** CRC-32 of data that comes in pieces. @param before - the CRC of all earlier pieces */
 export function continueCrc32(before: number, bytes: Uint8Array): number {
   if (bytes.length > MAX_LOOP_BYTES) return nativeCrc32(bytes, before);

@@ -178,3 +178,19 @@ test('an entry that is stored with a time to be reaped keeps that time', () => {
   const group = store.group(asKeyspace('n'), 'a', 'hidden');
   assert.equal(store.put(group, { table: 't', key: 'k' }, write(1), 5_000).expiresAt, 5_000);
 });
+
+test('lasting entries are listed by owner and time, as they were when the list was asked for', () => {
+  const store = new EntryStore();
+  const keyspace = keyspaceOf('n', 'network');
+  const groupOf = (owner: string): OwnerGroup => store.group(keyspace, owner, 'present');
+  put(store, groupOf('a'), ['t', 'z'], write(1));
+  put(store, groupOf('b'), ['t', 'y'], write(2));
+  put(store, groupOf('a'), ['s', 'x'], write(3, true));
+  put(store, store.group(asKeyspace('n'), 'a', 'present'), ['t', 'owned'], write(4));
+  const entries = store.lastingEntries();
+  put(store, groupOf('b'), ['t', 'z'], write(5));
+  assert.deepEqual(
+    Array.from(entries, ({ time }) => time),
+    [1, 3, 2],
+  );
+});

@@ -30,7 +30,10 @@ export class LatestWrites {
     store.watchers.push({
       stored: ({ isTouchedHere, keyspace, owner, table }) => {
         if (!isLasting(keyspace) || (owner !== localName && !isTouchedHere)) return;
-        const tables = this.#tables.of(networkOf(keyspace));
+        const network = networkOf(keyspace);
+        // The tables file restores its entries before any join.
+        if (!networks.has(network)) return;
+        const tables = this.#tables.of(network);
         const name = tables.size < MAX_TABLES || tables.has(table) ? table : ALL_TABLES;
         tables.set(name, { number: store.putCount, saved: null });
       },
