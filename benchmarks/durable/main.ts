@@ -9,12 +9,12 @@ import { numberOf } from '../../testkit/report/command.ts';
 import { tableText } from '../../testkit/report/report.ts';
 import { median, quantile } from '../../testkit/report/statistics.ts';
 import { brokerVersion } from '../brokers/server.ts';
-import { peerVersion } from '../discovery/servers.ts';
 import { main } from '../framework/command.ts';
 import { installPackages } from '../framework/install.ts';
 import { temporaryFolder } from '../framework/output.ts';
 import { RUNS, runsOf, takeTurns } from '../framework/runs.ts';
 import { comparisonTable } from '../framework/summary.ts';
+import { buildEtcd, ETCD_VERSION } from './etcd.ts';
 import type { Order, Target, Told } from './orders.ts';
 import { VALUE_BYTES } from './orders.ts';
 
@@ -37,7 +37,8 @@ const LIMIT_MS = 120_000;
 const SECONDS = 4;
 
 type Side = (typeof SIDES)[number];
-type Packages = Readonly<Record<'etcd' | 'Redis', string>>;
+/** The folders of the clients, and etcd's program. */
+type Packages = Readonly<Record<'etcd' | 'Redis' | 'etcdServer', string>>;
 
 /** The processes of one side in one run. */
 class Stage {
@@ -71,12 +72,12 @@ async function startOurs(stage: Stage): Promise<Child<Order, Told>> {
 }
 
 /** @returns the port of the leader */
-async function startEtcd(stage: Stage): Promise<number> {
+async function startEtcd(stage: Stage, program: string): Promise<number> {
   const ports = [await freePort(), await freePort(), await freePort()];
   const url = (port: number): string => `http://${HOST}:${port}`;
   const cluster = ports.map((port) => `s${port}=${url(port + 1)}`).join();
   const commandOf = (port: number): string[] => [
-    ...['etcd', '--name', `s${port}`, '--data-dir', join(stage.folder, `s${port}`)],
+    ...[program, '--name', `s${port}`, '--data-dir', join(stage.folder, `s${port}`)],
     ...['--listen-client-urls', url(port), '--advertise-client-urls', url(port)],
     ...['--listen-peer-urls', url(port + 1), '--initial-advertise-peer-urls', url(port + 1)],
     ...['--initial-cluster', cluster],
@@ -100,8 +101,10 @@ async function startRedis(stage: Stage): Promise<number> {
 /** @returns the `FIGURES` */
 async function measure(side: Side, packages: Packages, durationMs: number): Promise<number[]> {
   await using stage = new Stage();
-  const start = async (system: keyof Packages): Promise<Child<Order, Told>> => {
-    const port = await (system === 'etcd' ? startEtcd : startRedis)(stage);
+  const start = async (system: 'etcd' | 'Redis'): Promise<Child<Order, Told>> => {
+    const port = await (system === 'etcd'
+      ? startEtcd(stage, packages.etcdServer)
+      : startRedis(stage));
     return (await stage.worker({ system, packages: packages[system], port })).child;
   };
   const writer = await (side === 'networkdb' ? startOurs(stage) : start(side));
@@ -130,9 +133,10 @@ async function bareSyncMs(): Promise<number> {
 
 async function run(values: CommandValues): Promise<number> {
   const durationMs = 1_000 * numberOf(values, 'seconds', SECONDS, { min: 1, max: 100 });
-  const versions = [await peerVersion('etcd'), await brokerVersion('redis')];
+  const versions = [`etcd ${ETCD_VERSION}`, await brokerVersion('redis')];
   const packages = {
     etcd: await installPackages('etcd3', 'benchmarks/discovery/package'),
+    etcdServer: await buildEtcd(),
     Redis: await installPackages('ioredis', 'benchmarks/brokers/package'),
   };
   const results = await takeTurns(SIDES, runsOf(values), (it) => measure(it, packages, durationMs));
@@ -147,7 +151,7 @@ async function run(values: CommandValues): Promise<number> {
 await main({
   name: 'npm run bench -- durable',
   summary: `Writes that flush() has confirmed among three processes with a tables file each, beside three etcd servers and
-Redis with appendfsync always. Needs etcd and redis-server. All write to the disk of TMPDIR, which must not be a tmpfs.`,
+Redis with appendfsync always. Needs Go and redis-server. All write to the disk of TMPDIR, which must not be a tmpfs.`,
   help: `  --seconds N  of the warm-up, and of each part (default: ${SECONDS})
   --runs N     runs of each side, each in new processes (default: ${RUNS})`,
   options: { seconds: { type: 'string' }, runs: { type: 'string' } },

@@ -41,7 +41,9 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
 }
 
 export function totalBytes(parts: readonly Uint8Array[]): number {
-  return parts.reduce((sum, part) => sum + part.length, 0);
+  let sum = 0;
+  for (const part of parts) sum += part.length;
+  return sum;
 }
 
 /** Yields consecutive views of at most `maxBytes` each. */

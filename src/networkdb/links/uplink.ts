@@ -138,6 +138,7 @@ export class Uplink {
    */
   recordBytesFor(linkCount: number): number {
     if (linkCount === 1) return Infinity;
+    if (this.#carriedBytes <= MAX_GROWTH * MIN_RECORD_BYTES) return MIN_RECORD_BYTES;
     const roundBytes = Math.min(
       probeTimeoutShare(this.#probes.probeTimeoutMs) * ROUND_BYTES,
       this.#carriedBy(this.#clock.now()) / MAX_GROWTH,
@@ -148,13 +149,13 @@ export class Uplink {
 
   /** Counts bytes that a link has written. @returns the position of their end */
   wrote(sizeBytes: number): number {
-    const { probeTimeoutMs } = this.#probes;
-    if (sizeBytes >= OWN_BYTES && this.#clock.now() - this.#burst.beganAt > probeTimeoutMs) {
+    if (sizeBytes < OWN_BYTES) return (this.#writtenTo += sizeBytes);
+    if (this.#clock.now() - this.#burst.beganAt > this.#probes.probeTimeoutMs) {
       this.#burst = { position: this.#writtenTo, beganAt: this.#clock.now(), acknowledgedBytes: 0 };
     }
     this.#writtenTo += sizeBytes;
     // Time this frame. The receiver is asked to acknowledge it at once, so its delay measures the uplink's queue.
-    if (sizeBytes >= OWN_BYTES && this.isHalfFull) this.delay.time(this.#writtenTo);
+    if (this.isHalfFull) this.delay.time(this.#writtenTo);
     return this.#writtenTo;
   }
 

@@ -7,10 +7,18 @@ import { systemCode } from './transport/sockets.ts';
 /*
  * Node's permission model has no `fsync` and no `fdatasync`. There a file is opened with `O_SYNC`, so that each write
  * reaches the disk before it returns. Windows lacks that flag.
+ *
+ * On Linux, a write with `O_DSYNC` is a write and an `fdatasync` in one call, so an append passes the thread pool only
+ * once. On macOS that flag does not empty the drive's cache, which Node's `fdatasync` does.
  */
 
-const { O_APPEND, O_CREAT, O_EXCL, O_RDWR, O_SYNC, O_WRONLY } = constants;
-const FLAGS = { 'a+': O_APPEND | O_CREAT | O_RDWR, 'r+': O_RDWR, wx: O_CREAT | O_EXCL | O_WRONLY };
+const { O_APPEND, O_CREAT, O_DSYNC, O_EXCL, O_RDWR, O_SYNC, O_WRONLY } = constants;
+const APPENDS_SYNC = process.platform === 'linux';
+const FLAGS = {
+  'a+': O_APPEND | O_CREAT | O_RDWR | (APPENDS_SYNC ? O_DSYNC : 0),
+  'r+': O_RDWR,
+  wx: O_CREAT | O_EXCL | O_WRONLY,
+};
 
 /** Opens a file whose writes must be on the disk after {@link syncDurable}. */
 export function openDurable(
@@ -18,7 +26,14 @@ export function openDurable(
   how: 'a+' | 'r+' | 'wx',
   mode?: number,
 ): Promise<FileHandle> {
-  return open(path, hasPermissionModel() ? FLAGS[how] | O_SYNC : how, mode);
+  return open(path, FLAGS[how] | (hasPermissionModel() ? O_SYNC : 0), mode);
+}
+
+/** Appends to a file that was opened with `a+`, and resolves when that is on the disk. */
+export async function appendDurable(file: FileHandle, piece: string | Uint8Array): Promise<void> {
+  const bytes = typeof piece === 'string' ? Buffer.from(piece) : piece;
+  for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
+  if (!APPENDS_SYNC || bytes.length === 0) await syncDurable(file, 'datasync');
 }
 
 export async function syncDurable(file: FileHandle, how: 'sync' | 'datasync'): Promise<void> {

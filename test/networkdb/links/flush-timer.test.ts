@@ -46,3 +46,26 @@ test('the answer to a call does not wait for the end of the turn, and takes the 
   writes.clock.runFor(1);
   assert.deepEqual(writes.sizes, [1, 2]);
 });
+
+test('a postponed write follows what was scheduled before, unless its caller cannot wait', async () => {
+  const writes = new Writes();
+  void writes.queue(1);
+  writes.clock.afterPendingInput(() => writes.sizes.push(0));
+  writes.timer.postpone();
+  await Promise.resolve();
+  writes.clock.runFor(1);
+  assert.deepEqual(writes.sizes, [0, 1]);
+  void writes.queue(1);
+  writes.timer.postpone();
+  writes.timer.writeInMicrotask();
+  await Promise.resolve();
+  assert.deepEqual(writes.sizes, [0, 1, 1]);
+});
+
+test('in real time, a burst after a pause takes three writes', async () => {
+  const writes = new Writes();
+  Object.assign(writes.clock, { afterTurn: writes.clock.afterPendingInput.bind(writes.clock) });
+  await writes.queue(5);
+  writes.clock.runFor(1);
+  assert.deepEqual(writes.sizes, [1, 1, 3]);
+});

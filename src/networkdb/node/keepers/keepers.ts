@@ -207,7 +207,10 @@ export class Keepers implements KeeperHooks {
   }
 
   isRecruiting(network: string): boolean {
-    const own = this.#parts.state.attachments.held(network);
+    const { attachments, nodes } = this.#parts.state;
+    // Each flush asks. If all members hold the network, as on one host, there is nobody to recruit.
+    if (attachments.memberCount(network) >= nodes.activeCount) return false;
+    const own = attachments.held(network);
     if (own === undefined || !this.#mayAct || this.recruiter.isSettled(network)) return false;
     this.recruiter.review(own);
     return this.recruiter.isAsking(network);

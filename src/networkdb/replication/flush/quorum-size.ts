@@ -150,6 +150,8 @@ export class QuorumSize {
    * joined later has not seen those failures.
    */
   sizeToReport(network: string): number {
+    const hasSeenFailures = (this.#changes.get(network)?.failures.size ?? 0) > 0;
+    if (!hasSeenFailures && this.#state.replica.failureReports.inherited().length === 0) return 0;
     const size = this.fullSize(network);
     return size > this.#state.attachments.memberCount(network) ? size : 0;
   }

@@ -88,11 +88,11 @@ export class Saves {
     this.#writes = new LatestWrites(parts.state);
   }
 
-  /** Covers the lasting writes that this node has made so far. */
-  create(task: SaveTask): Saving {
+  /** Covers the lasting writes that this node has made so far. Null if there are none. */
+  create(task: SaveTask): Saving | null {
     const writes = this.#writes.of(task.network, task.tables);
     if (task.coversAll) writes.push({ number: this.#parts.state.store.putCount, saved: null });
-    return new Saving(this.#parts, task, writes, this.#experience);
+    return writes.length === 0 ? null : new Saving(this.#parts, task, writes, this.#experience);
   }
 }
 
@@ -108,6 +108,7 @@ export class Saving {
   readonly #answers = new Map<string, SaveAnswer | 'asked'>();
   readonly #cancels: (() => void)[] = [];
   #ownFailure = '';
+  #isSlow = false;
   #timer: Timer | null = null;
   #phase: 'created' | 'started' | 'stopped' = 'created';
   /** Null until a file has been asked. */
@@ -131,6 +132,7 @@ export class Saving {
     if (this.#upTo === 0) return commonTo(this.#writes.map((it) => it.saved ?? []));
     const savers = this.#saying('saved');
     if (savers.length > 0) return savers;
+    if (this.#answers.get(this.#parts.state.localName) === 'asked') return null;
     const answers = this.#candidates().map((name) => {
       const answer = this.#answers.get(name) ?? 'asked';
       const isGivenUp = answer !== 'asked' || this.#experience.lateKeepers.has(name);
@@ -167,9 +169,23 @@ export class Saving {
 
   /** Begins to ask, unless it has. A holder with a file may have become known since the start. */
   resume(): void {
-    if (this.#phase !== 'started' || this.#keepersEndAt !== null || this.outcome !== null) return;
-    this.#keepersEndAt = this.#parts.state.clock.now() + KEEPER_MS;
-    this.#step(HEDGE_MS);
+    if (this.#phase !== 'started' || this.#keepersEndAt !== null) return;
+    const { clock, localName, replica } = this.#parts.state;
+    if (this.#upTo === 0 || (replica.disk === null && this.outcome !== null)) return;
+    this.#keepersEndAt = clock.now() + KEEPER_MS;
+    if (this.#isSlow) this.#stepAfter(HEDGE_MS, 2 * HEDGE_MS);
+    if (replica.disk === null) return this.#askNext();
+    this.#ask(localName);
+    // The disk begins at the end of this turn. It takes longer than the members, so it goes first.
+    if (this.#answers.get(localName) === 'asked') this.#parts.router.outboxes.links.sendLast();
+  }
+
+  /** Call this once the flush has taken longer than most, but less than `HEDGE_MS`. Until then it needs no timer. */
+  slow(): void {
+    this.#isSlow = true;
+    if (this.#keepersEndAt === null) return;
+    const dueAt = this.#keepersEndAt - KEEPER_MS + HEDGE_MS;
+    this.#stepAfter(Math.max(0, dueAt - this.#parts.state.clock.now()), 2 * HEDGE_MS);
   }
 
   stop(): void {
@@ -184,16 +200,20 @@ export class Saving {
 
   /** Asks one more file, and once more those that could not say yet. */
   #step(pauseMs: number): void {
-    const { clock, life } = this.#parts.state;
-    const keepersMs = Math.ceil((this.#keepersEndAt ?? 0) - clock.now());
-    this.#timer = life.after(keepersMs > 0 ? Math.min(pauseMs, keepersMs) : pauseMs, () => {
-      this.#step(Math.min(2 * pauseMs, MAX_PAUSE_MS));
-      if (!this.#isStopped) this.#task.onNews();
-    });
+    const keepersMs = Math.ceil((this.#keepersEndAt ?? 0) - this.#parts.state.clock.now());
+    const delayMs = keepersMs > 0 ? Math.min(pauseMs, keepersMs) : pauseMs;
+    this.#stepAfter(delayMs, Math.min(2 * pauseMs, MAX_PAUSE_MS));
     if (keepersMs <= 0) this.#giveUpKeepers();
     const undecided = [...this.#saying('later'), ...this.#saying('elsewhere')];
     this.#askNext();
     for (const name of this.#candidates()) if (undecided.includes(name)) this.#ask(name);
+  }
+
+  #stepAfter(delayMs: number, nextPauseMs: number): void {
+    this.#timer = this.#parts.state.life.after(delayMs, () => {
+      this.#step(nextPauseMs);
+      if (!this.#isStopped) this.#task.onNews();
+    });
   }
 
   #giveUpKeepers(): void {
@@ -304,7 +324,9 @@ export class Saving {
   }
 
   #saying(answer: SaveAnswer): string[] {
-    return [...this.#answers.keys()].filter((name) => this.#answers.get(name) === answer);
+    const names: string[] = [];
+    for (const [name, said] of this.#answers) if (said === answer) names.push(name);
+    return names;
   }
 
   #failures(): string[] {

@@ -89,21 +89,26 @@ export class SharedRetries<Q extends Question> {
       this.#open.add(question);
       // If an attempt for the same tables has just failed, a new one would probably fail too, perhaps after the cost of
       // a whole reconciliation. So the question then waits for the next round.
-      if (this.#ways.links.isUsable(this.#member) && !this.#toRepeat.has(question.scopeKey))
+      const { links } = this.#ways;
+      if (links.isUsable(this.#member) && !this.#toRepeat.has(question.scopeKey)) {
         this.#attempt([question]);
-      else this.#repeatLater(question);
+        if (this.#toRepeat.size === 0 && links.isOpen(this.#member)) return;
+      } else this.#repeatLater(question);
     }
     if (this.#state.clock.now() >= this.#nextRoundAt) this.#round();
   }
 
-  withdraw(question: Q): void {
-    if (!this.#open.delete(question)) return;
+  /** @returns whether it was open */
+  withdraw(question: Q): boolean {
+    if (!this.#open.delete(question)) return false;
     const others = this.#toRepeat.get(question.scopeKey);
     if (others?.delete(question) === true && others.size === 0)
       this.#toRepeat.delete(question.scopeKey);
-    if (this.#open.size > 0) return;
+    // Only a round begins a poll.
+    if (this.#nextRoundAt === -Infinity || this.#open.size > 0) return true;
     this.#nextRoundAt = -Infinity;
     this.#ways.endPoll();
+    return true;
   }
 
   #round(): void {
@@ -143,11 +148,7 @@ export class SharedRetries<Q extends Question> {
   }
 
   #close(questions: readonly Q[], outcome: Exclude<Outcome, 'unknown'>): void {
-    for (const question of questions) {
-      if (!this.#open.has(question)) continue;
-      this.withdraw(question);
-      question.hear(outcome);
-    }
+    for (const question of questions) if (this.withdraw(question)) question.hear(outcome);
   }
 
   #ageMs(): number {

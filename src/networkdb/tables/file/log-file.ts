@@ -31,7 +31,7 @@ export class LogFile {
   readonly #lock: FileLock | undefined;
   /**
    * The file's size and time of change after our last read or write. It is null while we lack the lock, and after a
-   * write that failed.
+   * write that failed. While the file is open, only the size is kept up to date.
    */
   #lastState: FileState | null = null;
   #mayBeExposed: boolean;
@@ -79,11 +79,15 @@ export class LogFile {
   async close(): Promise<void> {
     const open = this.#open;
     this.#open = null;
-    if (open !== null) await this.#silence.of(open.close()).catch(() => null);
+    if (open === null) return;
+    const changedAt = await this.#silence.of(open.close()).catch(() => null);
+    const left = this.#lastState;
+    this.#lastState = left === null || changedAt === null ? null : { bytes: left.bytes, changedAt };
   }
 
   /** Whether somebody else has changed or replaced the file since our last read or write. Never rejects. */
   async wasReplaced(): Promise<boolean> {
+    await this.close();
     const left = this.#lastState;
     if (left === null) return false;
     const { bytes, changedAt } = (await this.#stat()) ?? left;
@@ -109,10 +113,12 @@ export class LogFile {
     const [before, bytes] = [this.#lastState, sizeOf(piece)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
     this.#lastState = null;
-    const found = await this.#silence.of(this.#append(piece));
+    await this.#silence.of(this.#append(piece));
     this.bytes += bytes;
     if (bytes === 0) this.#lastState = before;
-    else await this.#noteState(before === null ? undefined : before.bytes + bytes, found);
+    else if (before !== null && this.isOpen && this.staysOpen)
+      this.#lastState = { ...before, bytes: before.bytes + bytes };
+    else await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
   /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
@@ -177,20 +183,18 @@ export class LogFile {
     return exposure;
   }
 
-  /** @returns the file's state afterwards, if the append has found it */
-  async #append(piece: TextPiece): Promise<FileState | null> {
-    const byName = (): Promise<null> =>
-      this.#streams.append(this.path, piece, this.#mayBeExposed).then(() => null);
+  async #append(piece: TextPiece): Promise<void> {
+    const byName = (): Promise<void> => this.#streams.append(this.path, piece, this.#mayBeExposed);
     if (!this.staysOpen || this.#streams.open === undefined) return byName();
     const open = (this.#open ??= await this.#streams.open(this.path, this.#mayBeExposed));
-    let found: FileState | null = null;
+    let isSaved = false;
     try {
-      found = await open.append(piece);
+      isSaved = await open.append(piece);
     } finally {
-      if (found === null) await this.close();
+      if (!isSaved) await this.close();
     }
     // If the open file has been removed or replaced, the piece belongs in the one that has its name.
-    return found ?? byName();
+    if (!isSaved) await byName();
   }
 
   #watched(file: EditedFile): EditedFile {
@@ -215,8 +219,8 @@ export class LogFile {
   }
 
   /** @param bytes - the size that our write should have left, if known */
-  async #noteState(bytes: number | undefined, known: FileState | null = null): Promise<void> {
-    const found = known ?? (await this.#stat());
+  async #noteState(bytes: number | undefined): Promise<void> {
+    const found = await this.#stat();
     this.#lastState = found && { bytes: bytes ?? found.bytes, changedAt: found.changedAt };
     this.bytes = this.#lastState?.bytes ?? this.bytes;
   }

@@ -83,17 +83,26 @@ export class AckProgress {
    * @param tables - undefined for all
    */
   coversAll(upTo: number, tables: readonly string[] | undefined): boolean {
-    const lastGap = this.lastGap(upTo);
-    const isReconciled = (name: string): boolean => {
-      const record = this.reconciliations.get(name);
-      return record?.waiting === null && record.upTo >= lastGap;
-    };
-    return this.forwarded.isEmpty && (isReconciled('') || tables?.every(isReconciled) === true);
+    return this.covers(this.lastGap(upTo), tables);
+  }
+
+  /** Like `coversAll`, for a result of `lastGap()` from the time when a barrier was queued. */
+  covers(lastGap: number, tables: readonly string[] | undefined): boolean {
+    if (!this.forwarded.isEmpty) return false;
+    if (this.#isReconciled('', lastGap)) return true;
+    return tables?.every((name) => this.#isReconciled(name, lastGap)) === true;
+  }
+
+  #isReconciled(name: string, upTo: number): boolean {
+    const record = this.reconciliations.get(name);
+    return record?.waiting === null && record.upTo >= upTo;
   }
 
   /** Returns the highest number up to `upTo` that was not passed to `queued`, or 0 if all were. */
   lastGap(upTo: number): number {
-    const run = this.#runs.findLast(({ first }) => first <= upTo);
+    let at = this.#runs.length - 1;
+    while (at >= 0 && (this.#runs[at] as Run).first > upTo) at -= 1;
+    const run = at < 0 ? undefined : this.#runs[at];
     return run === undefined || run.last < upTo ? upTo : run.first - 1;
   }
 }

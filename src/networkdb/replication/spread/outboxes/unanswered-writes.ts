@@ -142,8 +142,8 @@ export class UnansweredWrites {
   }
 
   /**
-   * Schedules the check. It runs only after pending input has been read, so that a stall of our own event loop is not
-   * blamed on the member.
+   * Schedules the check. Unless the member has been heard, it runs only after pending input has been read, so that a
+   * stall of our own event loop is not blamed on the member.
    */
   #checkIn(delayMs: number): void {
     const { clock, life } = this.#state;
@@ -151,7 +151,8 @@ export class UnansweredWrites {
     const check = {
       at: clock.now() + delayMs,
       timer: life.after(delayMs, () => {
-        check.timer = clock.afterPendingInput(() => this.#judge());
+        if (this.#links.heardAt(this.#member) > this.#askedAt) this.#judge();
+        else check.timer = clock.afterPendingInput(() => this.#judge());
       }),
     };
     this.#check = check;
