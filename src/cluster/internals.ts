@@ -60,9 +60,11 @@ export class MemberInternals {
       wasRejected: () => parts.seeds.wasRejected,
       seedHosts: () => new Set(parts.seeds.hosts().map(({ host }) => host)),
       checkPort: (member, timeoutMs, done) =>
-        void parts.pinger.streamPing(member, timeoutMs, (outcome, error) =>
-          done(outcome === 'refused' || (error !== null && isClosedPort(error))),
-        ),
+        void parts.pinger.streamPing(member, timeoutMs, (outcome, error) => {
+          const isClosed = outcome === 'refused' || (error !== null && isClosedPort(error));
+          if (isClosed) parts.rejoin.lost.noteAttempt(member.name, true);
+          done(isClosed);
+        }),
       isAmongStrangers: () => parts.localProcesses.skipsStrangers && !parts.keyring.isEnabled,
       addServiceName: (name) => parts.localProcesses.addName(name),
       enterNetwork: (network) => parts.networkMarkers.enter(network),

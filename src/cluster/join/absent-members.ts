@@ -55,7 +55,8 @@ export class AbsentMembers {
     const onGone = ({ host, name, port, state }: Member): void => {
       const [address, goneAt] = [{ host, port }, ports.clock.now()];
       const { listedAt = goneAt, startId = NO_BYTES } = table.get(name) ?? {};
-      const lastSign = state === 'left' ? goneAt : endpoints.heardAt(address);
+      const probedAt = context.delegates.absences?.heardAt(name) ?? -Infinity;
+      const lastSign = state === 'left' ? goneAt : Math.max(endpoints.heardAt(address), probedAt);
       const heardAt = Math.min(Math.max(lastSign, listedAt, goneAt - DETECTION_MS), goneAt);
       this.#runs.push({ name, address, startId, listedAt, heardAt, goneAt });
       if (this.#runs.length > MAX_RUNS) this.#runs.shift();

@@ -112,7 +112,7 @@ export function closedPorts(host: string): BootstrapBlocker {
 }
 
 export function closedBesideOldCopy(host: string): BootstrapBlocker {
-  const text = `it has only an old copy from a tables file, and the seed ${host}, which may have a newer one, is not running`;
+  const text = `it has only a copy from a tables file that may be old, and the seed ${host}, which may have a newer one, is not running`;
   return { ...closedPorts(host), text };
 }
 

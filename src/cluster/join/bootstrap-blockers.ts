@@ -64,7 +64,7 @@ function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[]
   const strangers = localProcesses.addresses.filter(isStranger);
   // An earlier start of this node has skipped the replicas of a service whose name it has taken since.
   const isOwnService = localProcesses.skipsStrangers && localProcesses.hasName(network);
-  const hasOldCopy = joining?.hasOldCopy === true;
+  const hasOldCopy = joining?.isCopyOld !== undefined;
   const closed = (hasOldCopy ? context.seeds.closedSeeds() : []).map(({ host }) =>
     closedBesideOldCopy(host),
   );
@@ -79,7 +79,7 @@ function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[]
     ...seedBlockers(
       context,
       rejoin.savedPeers().filter((it) => !isStranger(it)),
-      hasOldCopy,
+      joining?.isCopyOld === 'surely',
     ),
   ];
   if (cluster === undefined || localProcesses.skipsStrangers) return blockers;

@@ -18,8 +18,8 @@ export interface Joining {
   readonly isServing: boolean;
   /** Set if it is not, but a peer is. */
   readonly cluster?: KnownHosts | undefined;
-  /** Whether a member that is down probably has newer entries, so that a closed port is no answer. */
-  readonly hasOldCopy?: boolean;
+  /** Set if a member that is down may have newer entries, so that a closed port is no answer. */
+  readonly isCopyOld?: 'surely' | 'maybe' | undefined;
 }
 
 /** The hosts of live members, and of those that have failed or left, except those on which a holder of the network has failed. */

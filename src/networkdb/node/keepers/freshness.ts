@@ -1,10 +1,13 @@
 import type { KeeperState } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Replication } from '../../replication/index.ts';
+import { holdersBeyond } from '../readiness/kept-copies.ts';
+import { OldFiles } from '../readiness/old-files.ts';
 import type { Standings } from '../readiness/standings.ts';
 import type { Agenda } from './agenda.ts';
 
@@ -14,9 +17,10 @@ import type { Agenda } from './agenda.ts';
  *   fetching ── an old keeper's copy ──▶ old ◀── a start from a file, a stall, or being counted as failed
  *      │                                  │ a live holder's copy; or that of every holder, while none is silent
  *      └──── a live holder's copy ─────▶ live ◀──────────────────────────┐ another holder is live
- *                                         └── the last other holder fails, ─▶ unwitnessed
- *                                             and nobody else answers
+ *                                         └── a holder fails, and leaves ───▶ unwitnessed
+ *                                             this side without a majority
  *
+ * A stall alone does not make the others go on without a keeper. So if its holders then fail, it is unwitnessed too.
  * A keeper without room for a write is `fetching` again, and goes. A keeper compares by a bulk sync, like a member. One request carries many networks.
  */
 
@@ -53,6 +57,9 @@ interface Attempt {
   /** The holders that have sent their entries, and those that have failed to. */
   readonly compared: Set<string>;
   readonly failed: Set<string>;
+  readonly oldFiles: OldFiles;
+  /** Whether the keeper was live until a stall, and nobody has counted it as failed. */
+  hasOnlyStalled: boolean;
   isSyncing: boolean;
   retryAt: number;
   retryMs: number;
@@ -75,9 +82,15 @@ export class Freshness {
 
   review(own: OwnAttachment): void {
     const { network, keeps } = own;
-    if (keeps === 'unwitnessed' && this.#hasWitnessedHolder(network)) return this.#set(own, 'live');
-    if (own.readyAt !== null) return;
+    if (own.readyAt !== null) {
+      const [beyond] = holdersBeyond(this.#parts.state, network);
+      if (beyond !== undefined && keeps === 'live') this.#doubt(own, beyond);
+      if (beyond === undefined && keeps === 'unwitnessed' && this.#hasWitnessedHolder(network))
+        this.#set(own, 'live');
+      return;
+    }
     const attempt = this.#attemptOf(own);
+    attempt.oldFiles.noteHolders();
     const now = this.#parts.state.clock.now();
     if (attempt.isSyncing) return;
     if (now < attempt.retryAt) return this.#agenda.after(network, attempt.retryAt - now);
@@ -86,6 +99,8 @@ export class Freshness {
       attempt.isSyncing = true;
       this.#queues.getOrInsert(source, { waiting: [], isRunning: false }).waiting.push(own);
     } else if (keeps === 'old' && this.#isNobodySilent(own, attempt)) this.#set(own, 'live');
+    else if (keeps === 'old' && attempt.hasOnlyStalled && this.#hasFailedHolder(network))
+      this.#set(own, 'unwitnessed');
     else
       this.#agenda.after(
         network,
@@ -99,8 +114,10 @@ export class Freshness {
   }
 
   /** Call this when this node may have missed writes. */
-  wasAway(own: OwnAttachment): void {
+  wasAway(own: OwnAttachment, how: 'stalled' | 'failed'): void {
+    const wasLive = own.readyAt !== null || this.#attempts.get(own)?.hasOnlyStalled === true;
     this.#attempts.delete(own);
+    this.#attemptOf(own).hasOnlyStalled = wasLive && how === 'stalled';
     if (own.readyAt !== null) this.#set(own, 'old');
     this.#agenda.soon(own.network);
   }
@@ -124,7 +141,12 @@ export class Freshness {
     if (!isServing || this.#liveHolders(own.network).length > 0 || this.#reachesAnybody(holder))
       return;
     const record = state.nodes.get(holder);
-    if (record === undefined) return;
+    if (record !== undefined) this.#doubt(own, record);
+  }
+
+  #doubt(own: OwnAttachment, record: Pick<FailedHolder, 'address' | 'name'>): void {
+    const { state } = this.#parts;
+    const holder = record.name;
     this.#setWitnessed(own, false);
     if (this.#portChecks.getOrInsert(holder, []).push(own) > 1) return;
     // A closed port shows that the holder was within reach, and has crashed.
@@ -154,6 +176,10 @@ export class Freshness {
     );
   }
 
+  #hasFailedHolder(network: string): boolean {
+    return this.#parts.state.replica.failureReports.holders(network).length > 0;
+  }
+
   #hasWitnessedHolder(network: string): boolean {
     const { attachments } = this.#parts.state;
     return this.#liveHolders(network).some(
@@ -166,6 +192,8 @@ export class Freshness {
       startedAt: this.#parts.state.clock.now(),
       compared: new Set(),
       failed: new Set(),
+      oldFiles: new OldFiles(this.#parts.state, own),
+      hasOnlyStalled: false,
       isSyncing: false,
       retryAt: -Infinity,
       retryMs: MIN_RETRY_MS,
@@ -203,17 +231,16 @@ export class Freshness {
   }
 
   #isNobodySilent(
-    { hasBeenReady, network, savedCopy }: OwnAttachment,
-    { startedAt }: Attempt,
+    { hasBeenReady, network }: OwnAttachment,
+    { oldFiles, startedAt }: Attempt,
   ): boolean {
     const { standings, state, unknown } = this.#parts;
-    const { attachments, clock, membership, nodes, replica } = state;
-    if (replica.failureReports.holders(network).length > 0 || unknown.mayBeOn(network).length > 0)
-      return false;
+    const { attachments, clock, membership, nodes } = state;
+    if (this.#hasFailedHolder(network) || unknown.mayBeOn(network).length > 0) return false;
     if (attachments.handingOver(network).some(([it]) => nodes.isActive(it))) return false;
     if (hasBeenReady === true) return true;
-    // Only a member may start a network from a file that is marked as old, because it can warn its program.
-    if (savedCopy === 'old') return false;
+    // Only a member may start a network from files that may be old, because it can warn its program.
+    if (oldFiles.oldness !== undefined) return false;
     if (clock.now() - startedAt < MEETING_MS) return false;
     return standings.isAnyReady || membership.readiness.bootstrapBlockers().length === 0;
   }
@@ -262,12 +289,14 @@ export class Freshness {
     const { keeps, savedCopy } = attachments.peer(source, own.network) ?? {};
     attempt.compared.add(source);
     if (own.readyAt !== null || own.hasRefusedWrites === true) return;
+    const isOpen = own.keeps === 'fetching' || this.#hasFailedHolder(own.network);
     if (wasLive && attachments.isReady(own.network, source))
-      this.#set(own, own.keeps === 'fetching' && keeps === 'unwitnessed' ? keeps : 'live');
+      this.#set(own, isOpen && keeps === 'unwitnessed' ? keeps : 'live');
     else if (own.keeps === 'fetching' && keeps === 'old') {
-      if (savedCopy === 'old') {
-        own.savedCopy = savedCopy;
-        replica.setOld(own.network, true);
+      // A copy of a file that may be old is none of the files that ended last.
+      if (savedCopy !== undefined && attempt.oldFiles.oldness !== undefined) {
+        own.savedCopy = 'old';
+        replica.fileMarks.setDoubt(own.network, 'old');
       }
       this.#set(own, 'old');
     }
@@ -285,7 +314,7 @@ export class Freshness {
     const isLive = keeps === 'live' || keeps === 'unwitnessed';
     if (isLive) {
       own.savedCopy = undefined;
-      replica.setOld(own.network, false);
+      replica.fileMarks.setDoubt(own.network, 0);
     }
     attachments.setReadyAt(own, isLive ? (own.readyAt ?? clock.now()) : null);
     attachments.stampOwn(own, networkClock.increment());

@@ -9,6 +9,7 @@ import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { KeeperHooks, Replication } from '../../replication/index.ts';
 import { passOnLastWrites, reportLoss } from '../../replication/index.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
+import { otherSide } from '../readiness/kept-copies.ts';
 import type { Standings } from '../readiness/standings.ts';
 import { Agenda } from './agenda.ts';
 import { Freshness } from './freshness.ts';
@@ -17,9 +18,18 @@ import type { Copy, RoleParts } from './roles.ts';
 import { beginKeeping, detach, dropCopy, leave } from './roles.ts';
 import { costOf, Room, sizeOf } from './room.ts';
 import { Surplus } from './surplus.ts';
-import { hasEntryUpTo, isWiped, isWipedBy, mayWipe, stayingMembers } from './wipes.ts';
+import {
+  deletesKeptMs,
+  hasEntryUpTo,
+  hasRecentDeletes,
+  isWiped,
+  isWipedBy,
+  mayWipe,
+  stayingMembers,
+} from './wipes.ts';
 import { isValidName } from '../../store/names.ts';
 import { OtherCopies } from './other-copies.ts';
+import { OtherFiles } from './other-files.ts';
 
 /*
  * Keeps each network's lasting entries on two hosts. A holder is a member of the network, or a keeper: a hidden member,
@@ -69,6 +79,7 @@ interface Emptied {
 export class Keepers implements KeeperHooks {
   readonly recruiter: Recruiter;
   readonly otherCopies: OtherCopies;
+  readonly otherFiles: OtherFiles;
   readonly #parts: Parts;
   readonly #agenda: Agenda;
   readonly #freshness: Freshness;
@@ -93,6 +104,7 @@ export class Keepers implements KeeperHooks {
     );
     this.recruiter = new Recruiter(parts, this.#agenda);
     this.otherCopies = new OtherCopies(parts);
+    this.otherFiles = new OtherFiles(state);
     this.#freshness = new Freshness(parts, this.#agenda);
     this.#surplus = new Surplus(parts, this.#agenda, (own) => this.#drop(own));
     this.#room = new Room(state);
@@ -270,13 +282,17 @@ export class Keepers implements KeeperHooks {
 
   /** Call this when a network's holders have changed, or the state of one. @param node - null for this node */
   changed(network: string, node: string | null): void {
-    const { attachments, localName, nodes } = this.#parts.state;
+    const { attachments, life, localName, nodes } = this.#parts.state;
     const own = attachments.held(network);
     if (own === undefined) {
       if (this.#spare.has(network) || this.#parts.frozen.keeping(network))
         this.#agenda.soon(network);
       return;
     }
+    this.otherFiles.changed(network);
+    // A flush may be waiting for a keeper to become live.
+    if (node !== null && attachments.isKeeper(network, node) && attachments.isReady(network, node))
+      life.after(0, () => this.#parts.confirmations.reconsider(network));
     const isLoss = node !== null && node !== localName && !attachments.isHolder(network, node);
     if (isLoss && nodes.isFailed(node)) this.#freshness.holderFailed(own, node);
     if (own.keeps === undefined && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
@@ -294,13 +310,15 @@ export class Keepers implements KeeperHooks {
   stored(network: string): void {
     const own = this.#parts.state.attachments.held(network);
     if (own?.keeps !== undefined) this.#agenda.after(network, GROWTH_MS);
-    if (own !== undefined && own.holdsLasting !== true && !this.recruiter.isSettled(network))
-      this.#agenda.soon(network);
+    if (own === undefined || own.holdsLasting === true) return;
+    this.otherFiles.changed(network);
+    if (!this.recruiter.isSettled(network)) this.#agenda.soon(network);
   }
 
   /** Call this when another member is listed. */
-  memberArrived(): void {
+  memberArrived(member: string): void {
     const { life, membership } = this.#parts.state;
+    this.recruiter.ages.arrived(member);
     this.#agenda.hurry(REJOIN_MS);
     if (this.#hasMetCluster !== 'no') return;
     this.#hasMetCluster = 'just now';
@@ -313,21 +331,28 @@ export class Keepers implements KeeperHooks {
   }
 
   /** Call this when this node may have missed writes. */
-  wasAway(): void {
+  wasAway(how: 'stalled' | 'failed'): void {
     const { attachments } = this.#parts.state;
     for (const network of attachments.keptNetworks)
-      this.#freshness.wasAway(attachments.own(network) as OwnAttachment);
+      this.#freshness.wasAway(attachments.own(network) as OwnAttachment, how);
   }
 
   /** Call this at each tick of the reaper. */
   tick(): void {
-    const { attachments, clock, options, replica } = this.#parts.state;
-    if (clock.now() - this.#tickedAt > options.reapPeriodMs + STALL_MS) this.wasAway();
+    const { attachments, clock, nodes, options, replica } = this.#parts.state;
+    if (clock.now() - this.#tickedAt > options.reapPeriodMs + STALL_MS) this.wasAway('stalled');
     this.#tickedAt = clock.now();
     replica.failureReports.strikeOutlasted();
+    this.otherFiles.tick();
+    // The members behind a partition fail one by one, and a network's holder may have been the first.
+    if (attachments.keptNetworks.size > 0 && nodes.failedCount > 0)
+      for (const name of otherSide(this.#parts.state).hosts.keys())
+        for (const network of attachments.networksOf(name))
+          if (attachments.held(network)?.keeps === 'live') this.#agenda.soon(network);
     for (const keyspace of this.#changedKeyspaces()) {
       const own = isLasting(keyspace) ? attachments.held(networkOf(keyspace)) : undefined;
       if (own === undefined) continue;
+      this.otherFiles.changed(own.network);
       if (
         own.keeps !== undefined ||
         own.wipedUpTo !== undefined ||
@@ -504,7 +529,10 @@ export class Keepers implements KeeperHooks {
       this.#surplus.review(this.#parts.state.attachments.own(network) as OwnAttachment, true);
   }
 
-  /** Tombstones alone are kept for as long as a leave is remembered, and beyond that while a failed holder is known. */
+  /**
+   * Tombstones alone are kept for as long as a leave is remembered. Beyond that they stay while a failed holder is known,
+   * and while they are recent and take no room that another copy may need.
+   */
   #hasNothingToKeep(own: OwnAttachment): boolean {
     const { state } = this.#parts;
     const { attachments, clock, options, replica } = state;
@@ -525,6 +553,16 @@ export class Keepers implements KeeperHooks {
       (emptied.since ??= clock.now()) +
       (hasDeletes || origin?.kind === 'restore' ? attachmentRetentionMs(options) : EMPTY_MS) -
       clock.now();
+    const hasRoom = 2 * attachments.keptNetworks.size <= options.limits.maxNetworksPerNode;
+    if (
+      leftMs <= 0 &&
+      leftMs > -deletesKeptMs(state) &&
+      hasRoom &&
+      hasRecentDeletes(state, network)
+    ) {
+      this.#agenda.after(network, attachmentRetentionMs(options));
+      return false;
+    }
     if (isAwaited && hasNews) emptied.awaitedAt = clock.now();
     if (leftMs <= 0 && !isAwaited && clock.now() - emptied.awaitedAt >= RETURN_MS) return true;
     this.#agenda.after(network, leftMs > 0 ? leftMs : RECHECK_MS);

@@ -8,7 +8,9 @@ import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import type { LastResort, Replication } from '../../replication/index.ts';
 import { bystandersOf } from '../../replication/index.ts';
 import type { Agenda } from './agenda.ts';
+import { Ages } from './ages.ts';
 import { sizeOf } from './room.ts';
+import { hasRecentDeletes } from './wipes.ts';
 
 /*
  * A holder that is alone asks another member to become a keeper. Holders on one host count as one, if the cluster has
@@ -16,6 +18,8 @@ import { sizeOf } from './room.ts';
  *
  * It prefers a member on another host, then one that has not refused or failed lately, then one with a tables file, and
  * then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the cluster.
+ * A network's first keeper is no newcomer, which may be a job. A later one may be, or a deploy would move all copies
+ * to the members that it stops next.
  */
 
 type Context = Uses<
@@ -28,6 +32,7 @@ type Context = Uses<
   | 'options'
   | 'replica'
   | 'store'
+  | 'tableClock'
 >;
 
 type Parts = Pick<Replication, 'confirmations' | 'frozen' | 'keeperWaits' | 'links' | 'router'> & {
@@ -64,12 +69,14 @@ interface Search {
   /** When the last wait for a deploy began. */
   deployedAt: number;
   pauseMs: number;
+  hasLostHolder: boolean;
   /** Since when the network has had too few copies, although the cluster has a place for another. */
   scarceSince: number | null;
 }
 
 /** Finds keepers for the networks that this node holds. */
 export class Recruiter {
+  readonly ages: Ages;
   readonly #parts: Parts;
   readonly #agenda: Agenda;
   readonly #searches: PerNetwork<Search>;
@@ -78,12 +85,14 @@ export class Recruiter {
   constructor(parts: Parts, agenda: Agenda) {
     this.#parts = parts;
     this.#agenda = agenda;
+    this.ages = new Ages(parts.state);
     this.#searches = parts.state.networks.untilLeave<Search>(() => ({
       askedAt: new Map(),
       asking: null,
       notBefore: -Infinity,
       deployedAt: -Infinity,
       pauseMs: 0,
+      hasLostHolder: false,
       scarceSince: null,
     }));
   }
@@ -125,11 +134,11 @@ export class Recruiter {
   /** Call this when another holder has gone. @param mayReturn - whether a restart would make it a holder again */
   lost(network: string, holder: string, mayReturn: boolean): void {
     const { clock, nodes } = this.#parts.state;
+    const search = this.#searches.of(network);
+    search.hasLostHolder = true;
     if (mayReturn && nodes.get(holder)?.state === 'left') return this.awaitDeploy(network);
     if (!nodes.isFailed(holder)) return;
     this.#doubt(holder);
-    const search = this.#searches.get(network);
-    if (search === undefined) return;
     const isEarly = clock.now() - (search.askedAt.get(holder) ?? -Infinity) < ROUND_MS;
     search.pauseMs = isEarly
       ? Math.min(Math.max(MIN_PAUSE_MS, 2 * search.pauseMs), MAX_PAUSE_MS)
@@ -168,7 +177,7 @@ export class Recruiter {
     );
     search.scarceSince = places.length === 0 ? null : (search.scarceSince ?? now);
     if (now < search.notBefore) return this.#agenda.after(network, search.notBefore - now);
-    const member = this.#nextOf(network, search, places);
+    const member = this.#nextOf(own, search, places);
     if (member !== undefined) return this.#recruit(network, search, member, false);
   }
 
@@ -180,7 +189,9 @@ export class Recruiter {
     let awaited: { readonly member: string; readonly until: number } | null = null;
     const askNext: LastResort['askNext'] = (going, onAnswer) => {
       const isWorthIt =
-        replica.liveLasting(network) > 0 || replica.failureReports.hasEverHeld(network);
+        replica.liveLasting(network) > 0 ||
+        replica.failureReports.hasEverHeld(network) ||
+        hasRecentDeletes(this.#parts.state, network);
       const isEnough = asked.size >= MAX_ASKED && 2 * unanswered.size <= asked.size;
       if (!isWorthIt || isEnough || this.#parts.frozen.hasOldMember(network)) return;
       const others = this.#ranked(network, this.#bystanders(network));
@@ -243,7 +254,11 @@ export class Recruiter {
       : undefined;
   }
 
-  #nextOf(network: string, { askedAt }: Search, places: readonly string[]): string | undefined {
+  #nextOf(
+    { network, origin }: OwnAttachment,
+    { askedAt, hasLostHolder }: Search,
+    places: readonly string[],
+  ): string | undefined {
     const { state } = this.#parts;
     const since = state.clock.now() - ROUND_MS;
     for (const member of askedAt.keys()) if (!state.nodes.isActive(member)) askedAt.delete(member);
@@ -251,7 +266,8 @@ export class Recruiter {
     const able = places.filter(
       (it) => !isDraining(state, it) && (askedAt.get(it) ?? -Infinity) <= since,
     );
-    const ranked = this.#ranked(network, able);
+    const isFirst = !hasLostHolder && (origin === undefined || origin.kind === 'leave');
+    const ranked = this.#ranked(network, able, isFirst ? this.ages.newcomers(able) : undefined);
     return ranked.find((it) => !askedAt.has(it) || !this.#isDoubted(it)) ?? ranked[0];
   }
 
@@ -288,7 +304,7 @@ export class Recruiter {
   }
 
   /** The best first. Holders on one host all count from the first of them, so that they ask the same member. */
-  #ranked(network: string, members: readonly string[]): string[] {
+  #ranked(network: string, members: readonly string[], newcomers?: ReadonlySet<string>): string[] {
     const { state } = this.#parts;
     const { attachments, localName, membership } = state;
     const [first = localName] = attachments.holders(network);
@@ -298,6 +314,7 @@ export class Recruiter {
         this.#hostOf(member) === this.#hostOf(localName),
         this.#isDoubted(member),
         !attachments.savesFile(member),
+        newcomers?.has(member) === true,
         member < first,
       ].reduce((rank, isWorse) => 2 * rank + Number(isWorse), 0);
     return members

@@ -2,6 +2,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherMembers } from '../../replica/peers/sharing.ts';
+import { startOfClocks } from '../../store/clocks.ts';
 import { LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
@@ -62,6 +63,23 @@ export function hasEntryUpTo(state: Uses<'store'>, network: string, time: number
     const [oldest] = entries;
     return oldest !== undefined && oldest.time <= time;
   });
+}
+
+/**
+ * Whether a network without live entries has tombstones that an absent holder may lack. Nobody remembers all of those
+ * through a deploy, so every delete counts for `deletesKeptMs()`.
+ */
+export function hasRecentDeletes(
+  state: Uses<'clock' | 'options' | 'store' | 'tableClock'>,
+  network: string,
+): boolean {
+  const since = state.tableClock.timeOf(startOfClocks(state.clock) - deletesKeptMs(state));
+  return groupsOf(state, network).some((it) => hasEntryAfter(it, since));
+}
+
+/** A day by default. */
+export function deletesKeptMs({ options }: Uses<'options'>): number {
+  return 48 * options.reapEntryMs;
 }
 
 function hasEntryAfter({ entries }: OwnerGroup, time: number): boolean {

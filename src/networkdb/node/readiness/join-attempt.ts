@@ -3,9 +3,11 @@ import type { Address } from '../../../runtime/index.ts';
 import { isExisting, LIBRARY_PREFIX } from '../../config.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
+import { oldCopyWait } from './existing-network.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Obstacle } from './obstacles.ts';
 import { limitMsOf, refusalObstacle, seedsObstacle, tablesObstacle } from './obstacles.ts';
+import type { Oldness } from './old-files.ts';
 import { OLD_FILE, OldFiles } from './old-files.ts';
 import type { Patience } from './seed-wait.ts';
 import { isUnlimited, longestSeedWait, WaitedTime } from './seed-wait.ts';
@@ -16,7 +18,7 @@ import type { StandingParts } from './standing-parts.ts';
 import { readySourcesOf, sourcesOf } from './standing-parts.ts';
 import type { Need } from './table-fetch.ts';
 import { TableFetch } from './table-fetch.ts';
-import { doubtOfKeepers } from './kept-copies.ts';
+import { doubtOfKeepers, hasReadyMember, holdersBeyond, isSmallerSide } from './kept-copies.ts';
 
 /*
  * A node with a copy of the tables is ready, unless it got that on the smaller side of a partition (`smaller-side.ts`).
@@ -54,6 +56,8 @@ export class JoinAttempt {
   readonly #oldFiles: OldFiles;
   /** Whether an answer of the seeds could have ended the wait at the latest retry. */
   #awaitsSeeds = false;
+  /** Set from when only keepers on the smaller side vouch for the copy, until the holders beyond have answered. */
+  #awaitsLargerSide = false;
 
   constructor(parts: StandingParts, join: Join, need: Need) {
     const { clock, membership } = parts.state;
@@ -102,8 +106,9 @@ export class JoinAttempt {
     const doubt =
       (obstacle?.cause === 'seeds' ? obstacle.doubt : undefined) ?? this.#doubtOfStart();
     if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
-    if (!this.#hasOnlyOldFiles) return { isReady: true, doubt };
-    return { isReady: true, doubt: doubt === undefined ? OLD_FILE : `${OLD_FILE}, and ${doubt}` };
+    if (this.#oldness === undefined) return { isReady: true, doubt };
+    const ofFile = OLD_FILE[this.#oldness];
+    return { isReady: true, doubt: doubt === undefined ? ofFile : `${ofFile}, and ${doubt}` };
   }
 
   /** Counts a second of waiting. */
@@ -131,12 +136,30 @@ export class JoinAttempt {
   #probe(): Obstacle | null {
     this.tables.noteHolders();
     this.#oldFiles.noteHolders();
+    this.#noteSide();
     const ofTables = this.#obstacleOfTables();
     if (ofTables !== null) return ofTables;
     const holders = this.#silentHolders();
     this.tables.noteSilentHolders(holders);
     this.#parts.silentHolders.probe(holders);
     return this.#obstacleOfSeeds();
+  }
+
+  #noteSide(): void {
+    const { state } = this.#parts;
+    const { network } = this.#own;
+    if (!this.#awaitsLargerSide) {
+      const isBeyond = this.#mayHaveOldCopy && holdersBeyond(state, network).length > 0;
+      this.#awaitsLargerSide = isBeyond && isSmallerSide(state) && this.#running().length > 0;
+    } else if (this.#running().length === 0 || hasReadyMember(state, network)) {
+      this.#awaitsLargerSide = false;
+      this.tables.restart();
+      this.#parts.syncAgain(network);
+    }
+  }
+
+  #running(): FailedHolder[] {
+    return this.#parts.silentHolders.running(this.#own.network, this.#parts.isAnyReady());
   }
 
   #obstacleOfTables(): Obstacle | null {
@@ -146,9 +169,12 @@ export class JoinAttempt {
   #obstacleOfSeeds(): Obstacle | null {
     const { copy, isCalledExisting } = this.#join;
     const silentHolders = this.#silentHolders();
+    const isListed = isExisting(this.#parts.state.options.existingNetworks, this.#own.network);
+    const exists = isCalledExisting || isListed;
+    if (exists && this.#oldness === 'surely')
+      return { cause: 'seeds', ...oldCopyWait(isCalledExisting) };
     if (this.#own.hasCopy !== true) {
-      const isListed = isExisting(this.#parts.state.options.existingNetworks, this.#own.network);
-      const needsCopy = (isCalledExisting || isListed) && !copy.isSaved;
+      const needsCopy = exists && !copy.isSaved;
       const evidence = { blockers: this.blockers, needsCopy, isCalledExisting, silentHolders };
       return seedsObstacle({ ...evidence, ...this.#patience() });
     }
@@ -158,14 +184,14 @@ export class JoinAttempt {
     if (refusal !== null) return refusal;
     if (silentHolders.length > 0) return { cause: 'seeds', ...silentHolderWait(silentHolders) };
     if (!this.#mayHaveOldCopy) return null;
-    if (this.#hasOnlyOldFiles)
+    if (this.#oldness !== undefined)
       return longestSeedWait(this.blockers, { ...this.#patience(), hasSavedCopy: true });
     return this.#smallerSide.obstacle(this.#company(), this.#patience());
   }
 
-  get #hasOnlyOldFiles(): boolean {
+  get #oldness(): Oldness | undefined {
     const isIgnored = this.#parts.state.options.silentSeeds === 'ignore';
-    return !isIgnored && !this.tables.hasReadyTables && this.#oldFiles.areAllOld;
+    return isIgnored || this.tables.hasReadyTables ? undefined : this.#oldFiles.oldness;
   }
 
   /** Whether all that this node has seen of the network is a copy from others, who may have been cut off. */
@@ -186,8 +212,7 @@ export class JoinAttempt {
     const { network } = this.#own;
     const isAlone = sourcesOf(this.#parts.state, network).length === 0;
     const isLibraryNetwork = network.startsWith(LIBRARY_PREFIX);
-    const hasOldCopy = this.#hasOnlyOldFiles;
-    const joining = { network, hasOldCopy, isAlone, isLibraryNetwork, isServing };
+    const joining = { network, isCopyOld: this.#oldness, isAlone, isLibraryNetwork, isServing };
     if (isServing || !hasReadyPeer) return membership.readiness.bootstrapBlockers(joining);
     // A holder's closed port may be a policy that refuses this node.
     const held = new Set(replica.failureReports.holders(network).map((it) => it.address.host));
@@ -242,6 +267,7 @@ export class JoinAttempt {
     const { hasCopy, network } = this.#own;
     if (state.options.silentSeeds === 'ignore') return [];
     if (!this.#join.copy.isLatest) return silentHolders.of(network, this.#parts.isAnyReady());
+    if (this.#awaitsLargerSide) return this.#running();
     return hasCopy === true ? [] : silentHolders.besideFile(network).awaited;
   }
 }

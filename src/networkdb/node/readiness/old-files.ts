@@ -1,48 +1,76 @@
 import type { SavedCopy } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { Attachment, OwnAttachment } from '../../replica/peers/attachments.ts';
 import { runsRelease3 } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 
 /*
- * A member that stopped while another went on saving has marked its file as old (`tables/file/old-marks.ts`). A network
- * must not start silently from such files alone. Each holder says in its attachment what its file had, so a member
- * without a file shares the doubt of the one that it has copied.
+ * A network must not start silently from tables files that may lack another file's later writes. Each holder says in
+ * its attachment what its file's mark was (`replica/file-marks.ts`), so a member without a file shares the doubt of the
+ * one that it has copied. The doubt ends when the files that ended last are here: one that ended alone, or two that
+ * each ended beside at most one other, and so on.
  */
 
 type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica'>;
 
-export const OLD_FILE =
-  'its copy is from the tables file of a member that stopped before others, so it may lack their later writes and deletes';
+/** `surely`: the files' members stopped while others went on. `maybe`: one of them crashed beside others. */
+export type Oldness = 'surely' | 'maybe';
+
+/** What remains open if a network starts from such files. */
+export const OLD_FILE: Readonly<Record<Oldness, string>> = {
+  surely:
+    'its copy is from the tables file of a member that stopped before others, so it may lack their later writes and deletes',
+  maybe:
+    'its copy is from the tables file of a member that ended while others had files too, so it may lack their later writes and deletes',
+};
 
 /** The tables files that one wait to become ready has met. */
 export class OldFiles {
   readonly #state: Context;
   readonly #own: OwnAttachment;
-  readonly #met = new Set<SavedCopy | undefined>();
+  #met: Oldness | 'last' | undefined;
 
   constructor(state: Context, own: OwnAttachment) {
     this.#state = state;
     this.#own = own;
   }
 
-  /** Whether a marked file has the network, and no unmarked one. */
-  get areAllOld(): boolean {
-    const { hasBeenReady, network, savedCopy } = this.#own;
-    if (hasBeenReady === true || savedCopy === 'latest' || this.#met.has('latest')) return false;
-    return this.#state.replica.oldCopies.has(network) || this.#met.has('old');
+  /** Set if files have the network, but not those that ended last. */
+  get oldness(): Oldness | undefined {
+    return this.#own.hasBeenReady === true || this.#met === 'last' ? undefined : this.#met;
   }
 
   /** Call this whenever the holders may have changed. */
   noteHolders(): void {
-    const { attachments } = this.#state;
-    const { network } = this.#own;
+    if (this.#met === 'last') return;
+    const marks = this.#marks();
+    const counts = marks.filter((it) => it !== 'old').sort((a, b) => a - b);
+    if (counts.some((others, met) => others <= met)) this.#met = 'last';
+    else if (counts.length > 0) this.#met = 'maybe';
+    else if (marks.length > 0) this.#met ??= 'surely';
+  }
+
+  /** One for each file. Processes that say that they share a file have that of another process on their host. */
+  #marks(): SavedCopy[] {
+    const { attachments, localName, nodes, replica } = this.#state;
+    const { network, savedCopy } = this.#own;
     const keepers = Array.from(attachments.handingOver(network), ([name]) => name);
-    for (const name of [...otherHolders(this.#state, network), ...keepers]) {
-      const peer = attachments.peer(name, network);
+    const markOf = (name: string, peer: Attachment | undefined): SavedCopy | undefined => {
+      if (name === localName) return replica.fileMarks.doubtOf(network) ?? savedCopy;
       const hasFile = peer?.file !== undefined && peer.holdsLasting === true;
       // Release 2.0 marks no file.
-      this.#met.add(hasFile && !runsRelease3(this.#state, name) ? 'latest' : peer?.savedCopy);
-    }
+      return hasFile && !runsRelease3(this.#state, name) ? 0 : peer?.savedCopy;
+    };
+    const names = new Set([localName, ...otherHolders(this.#state, network), ...keepers]);
+    const files = [...names].flatMap((name) => {
+      const peer = attachments.peer(name, network);
+      const mark = markOf(name, peer);
+      const isShared = (name === localName ? replica.file : peer?.file) === 'shared' && mark !== 0;
+      return mark === undefined ? [] : { mark, isShared, host: nodes.get(name)?.address.host };
+    });
+    const hosts = new Set(files.flatMap(({ host, isShared }) => (isShared ? [] : [host])));
+    return files
+      .filter(({ host, isShared }) => !isShared || (!hosts.has(host) && hosts.add(host)))
+      .map(({ mark }) => mark);
   }
 }

@@ -9,7 +9,7 @@ import type { TableEngine } from '../engine/engine.ts';
  * will soon be old. And changes that this file could not take are lost only if nobody stays.
  */
 
-type Parts = Pick<TableEngine, 'router' | 'state'>;
+type Parts = Pick<TableEngine, 'keepers' | 'router' | 'state'>;
 
 /** The other holders of a network that have not said that they are leaving too, as a hand-over makes them do. */
 export function stayingHolders({ router, state }: Parts, network: string): string[] {
@@ -18,14 +18,10 @@ export function stayingHolders({ router, state }: Parts, network: string): strin
   );
 }
 
-/** Marks the networks that a member goes on saving in another file (`tables/file/old-marks.ts`). */
+/** Marks the networks that a member goes on saving in another file (`replica/file-marks.ts`). */
 export function markOldCopies(parts: Parts): void {
-  const { attachments, replica, store } = parts.state;
-  for (const network of store.lastingNetworks()) {
-    const hasOtherFile = (name: string): boolean =>
-      name !== replica.lockHolder && attachments.peer(name, network)?.file === 'own';
-    if (stayingHolders(parts, network).some(hasOtherFile)) replica.setOld(network, true);
-  }
+  for (const network of parts.state.store.lastingNetworks())
+    parts.keepers.otherFiles.stop(network, stayingHolders(parts, network));
 }
 
 /** The networks whose lasting entries live on in another member. Call it after a hand-over that has not timed out. */

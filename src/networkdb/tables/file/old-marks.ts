@@ -1,52 +1,62 @@
+import type { SavedCopy } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 
-/*
- * A member that stops while another goes on saving a network knows that its own file is about to be out of date, and
- * marks the network there as old. The next start reads the mark (`node/readiness/old-files.ts`). It ends when the node
- * is ready, and behind the entries that have made it so.
- */
+/* Writes and reads the marks of `replica/file-marks.ts`. A mark is written behind the entries that have changed it. */
 
 type Context = Uses<'attachments' | 'replica'>;
 
-/** A network, and whether it is old. */
-export type OldMark = readonly [network: string, isOld: boolean];
+export type OldMark = readonly [network: string, mark: SavedCopy];
 
-/** Keeps the file's marks in step with `replica.oldCopies`. */
+/** Keeps the file's marks in step with `replica.fileMarks`. */
 export class OldMarks {
   readonly #state: Context;
-  #inFile = new Set<string>();
+  readonly #changed: () => readonly string[];
+  /** The networks whose mark in the file may be out of date. */
+  readonly #due = new Set<string>();
+  readonly #inFile = new Map<string, SavedCopy>();
 
   constructor(state: Context) {
     this.#state = state;
+    this.#changed = state.replica.fileMarks.changes.reader();
   }
 
   /** The marks that an append must write. */
   get changes(): OldMark[] {
-    const { oldCopies } = this.#state.replica;
-    if (oldCopies.size === 0 && this.#inFile.size === 0) return [];
-    return [...oldCopies.symmetricDifference(this.#inFile)].map((it) => [it, oldCopies.has(it)]);
+    const { fileMarks } = this.#state.replica;
+    const changes: OldMark[] = [];
+    for (const network of this.#changed()) this.#due.add(network);
+    for (const network of this.#due)
+      if (fileMarks.of(network) === (this.#inFile.get(network) ?? 0)) this.#due.delete(network);
+      else changes.push([network, fileMarks.of(network)]);
+    return changes;
   }
 
   /** The marks that a new file must have. */
   get all(): OldMark[] {
-    return [...this.#state.replica.oldCopies].map((it) => [it, true]);
+    const { fileMarks } = this.#state.replica;
+    return Array.from(fileMarks.networks(), (it) => [it, fileMarks.of(it)]);
   }
 
   /** Takes the marks of a file that has been read, except where this node knows better because it is ready. */
-  read(networks: ReadonlySet<string>): void {
+  read(marks: ReadonlyMap<string, SavedCopy>): void {
     const { attachments, replica } = this.#state;
-    const isReady = (it: string): boolean => attachments.held(it)?.hasBeenReady === true;
-    this.#inFile = new Set(networks);
-    for (const network of replica.oldCopies)
-      if (!isReady(network)) replica.oldCopies.delete(network);
-    for (const network of networks) if (!isReady(network)) replica.oldCopies.add(network);
+    for (const network of replica.fileMarks.networks().union(marks))
+      if (attachments.held(network)?.hasBeenReady !== true)
+        replica.fileMarks.setDoubt(network, marks.get(network) ?? 0);
+    this.rewritten([...marks]);
   }
 
   appended(marks: readonly OldMark[]): void {
-    for (const [network, isOld] of marks) this.#inFile[isOld ? 'add' : 'delete'](network);
+    for (const [network, mark] of marks) {
+      if (mark === 0) this.#inFile.delete(network);
+      else this.#inFile.set(network, mark);
+      this.#due.add(network);
+    }
   }
 
   rewritten(marks: readonly OldMark[]): void {
-    this.#inFile = new Set(marks.map(([network]) => network));
+    this.#inFile.clear();
+    this.appended(marks);
+    for (const network of this.#state.replica.fileMarks.networks()) this.#due.add(network);
   }
 }

@@ -139,6 +139,36 @@ slow('marked networks that are joined in turn wait two minutes in all', async ()
   });
 });
 
+for (const ending of ['stop', 'crash'])
+  slow(`the file of an earlier crash does not end the wait after a ${ending}`, async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const disks = HOSTS.map(() => new MemoryFiles());
+      const pods = disks.map((files, at) => start(world, at, files));
+      await world.until(() => pods.every(({ joined }) => joined !== null));
+      for (const [at, pod] of pods.entries()) {
+        const { network } = pod.joined as JoinedCluster;
+        settingsOf(network).set('token', at === 2 ? 'revoked' : 'valid');
+        await network.flush();
+        await world.sleep(2_000);
+        if (at > 0 && ending === 'stop') await pod.stop();
+        else pod.process.crash();
+        await world.sleep(10_000);
+      }
+      const again = [0, 1].map((at) => start(world, at, disks[at] ?? null));
+      await world.sleep(20_000);
+      assert.deepEqual(
+        again.map((it) => it.token()),
+        [null, null],
+      );
+      start(world, 2, disks[2] ?? null);
+      await world.sleep(5_000);
+      assert.deepEqual(
+        again.map((it) => it.token()),
+        ['revoked', 'revoked'],
+      );
+    });
+  });
+
 slow('the file that stopped last starts at once', async () => {
   await simulate({ nodes: 0 }, async (world) => {
     const last = start(world, 2, (await stopInTurn(world))[2]);

@@ -13,6 +13,8 @@ import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { quickOr, seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 
+/** The deletes of an empty network are then kept for eight minutes, instead of a day. */
+const SHORT_MEMORY = { reapEntryMs: 10_000 };
 const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
 const AT_ONCE = { waitForSync: false } as const;
 
@@ -772,11 +774,11 @@ slow('a tables file loses a left network whose entries were all deleted', async 
     async (world, [leaver], held) => {
       policies(held).delete('ingress');
       held.leave();
-      await world.sleep(3_600_000);
+      await world.sleep(600_000);
       assert.equal(leaver.db.stats().tables.entries, 0);
       assert.doesNotMatch(leaver.files.get('/tables') ?? '', /tenant/);
     },
-    [WITH_FILE],
+    [{ tables: { file: '/tables', ...SHORT_MEMORY } }],
   );
 });
 
@@ -831,21 +833,23 @@ test('a member that forgets a network of which it has nothing wipes no file', as
 });
 
 slow('kept entries expire, and then nothing is left of their network', async () => {
-  await withTenant(async (world, [keeper, next], held) => {
-    await next.db.joinNetwork('hosts');
-    policies(held).delete('ingress');
-    held.table('tokens', utf8(), { lifetime: 'network', ttlMs: 10_000 }).set('a', 'v');
-    held.leave();
-    assert.equal(keptBy(keeper), 1);
-    await world.sleep(30_000);
-    assert.equal(keptBy(keeper), 0);
-    // The tombstones are kept for as long as a leave is remembered.
-    await world.sleep(2_400_000);
-    assert.equal(keeper.db.stats().tables.entries, 0);
-    world.partition([[keeper]]);
-    await world.sleep(20_000);
-    assert.equal(await ingressAt(next), undefined);
-  });
+  await withTenant(
+    async (world, [keeper, next], held) => {
+      await next.db.joinNetwork('hosts');
+      policies(held).delete('ingress');
+      held.table('tokens', utf8(), { lifetime: 'network', ttlMs: 10_000 }).set('a', 'v');
+      held.leave();
+      assert.equal(keptBy(keeper), 1);
+      await world.sleep(30_000);
+      assert.equal(keptBy(keeper), 0);
+      await world.sleep(600_000);
+      assert.equal(keeper.db.stats().tables.entries, 0);
+      world.partition([[keeper]]);
+      await world.sleep(20_000);
+      assert.equal(await ingressAt(next), undefined);
+    },
+    [{ tables: SHORT_MEMORY }, { tables: SHORT_MEMORY }, { tables: SHORT_MEMORY }],
+  );
 });
 
 slow(
@@ -980,14 +984,14 @@ slow(
 
 // @shows limit-4
 test('the file of a node that was stopped during a removal brings the tenant back, once that is forgotten', async () => {
-  const tables = { reapEntryMs: 60_000 };
+  const tables = SHORT_MEMORY;
   await withTenant(
     async (world, [stopped, remover, next]) => {
       const removed = await remover.db.joinNetwork('tenant');
       await stopped.db.stop();
       policies(removed).delete('ingress');
       removed.leave({ forget: true });
-      await world.sleep(300_000);
+      await world.sleep(600_000);
       await world.restart(stopped);
       await world.sleep(1_000);
       assert.equal(await ingressAt(next), 'deny');

@@ -45,7 +45,7 @@ function read(bytes: Uint8Array) {
   for (const line of fileText(bytes, true).split('\n'))
     facts.push(JSON.stringify(reader.read(line) ?? ''));
   const vectors = reader.vectors(0);
-  facts.push(JSON.stringify(vectors), ...reader.oldNetworks);
+  facts.push(JSON.stringify(vectors), ...reader.oldMarks.keys());
   const isReported = reader.damaged.length > 0 || reader.isCutShort || reader.isZeros;
   return { facts, isReported, provesDeletes: vectors.some(({ seen }) => seen.length > 0) };
 }

@@ -1,0 +1,144 @@
+// A keeper's copy that may lack a confirmed delete does not pass for current.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { SimNode, World } from '../../../../src/simulator/index.ts';
+import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
+import { ingressAt, keepersIn, policies, withTenant } from './tenant.ts';
+
+const WITH_FILE = { tables: { file: '/tables' } };
+const FILES = [WITH_FILE, WITH_FILE, WITH_FILE, WITH_FILE];
+/** A leave is then remembered for under two minutes. */
+const tables = { reapEntryMs: 60_000 };
+
+async function restart(world: World, node: SimNode, warnings: string[]): Promise<SimNode> {
+  const again = await world.restart(node, { join: world.nodes.filter((it) => it.isRunning) });
+  await again.db.on('warning', ({ code }) => warnings.push(code)).joinNetwork('hosts');
+  return again;
+}
+
+// @shows copies-2
+test('a join on the smaller side of a partition waits for the holder on the other', async () => {
+  await withTenant(async (world, [, keeper, joiner], held) => {
+    await world.spawn();
+    await world.sleep(5_000);
+    world.partition([[keeper, joiner]]);
+    await world.sleep(200_000);
+    policies(held).delete('ingress');
+    await held.flush();
+    for (const it of [joiner, keeper]) await assert.rejects(ingressAt(it), /may still run \(n1\)/);
+    const joins = [joiner, keeper].map(async ({ db }) =>
+      policies(await db.joinNetwork('tenant')).get('ingress'),
+    );
+    world.heal();
+    assert.deepEqual(await Promise.all(joins), [undefined, undefined]);
+  });
+});
+
+for (const seed of [1, 2, 3])
+  slow(`so does a join that begins with the partition (${seed})`, async () => {
+    await withTenant(async (world, [, keeper, joiner]) => {
+      await world.spawn();
+      await world.sleep(5_000 + 700 * seed);
+      world.partition([[keeper, joiner]]);
+      await assert.rejects(ingressAt(joiner), { code: 'ERR_TIMEOUT' });
+    });
+  });
+
+slow('hosts that vanish one by one are no larger side', async () => {
+  await withTenant(async (world, hosts) => {
+    const last = await world.spawn();
+    for (const [at, host] of hosts.entries()) {
+      await world.sleep(20_000);
+      world.partition(hosts.slice(0, at + 1).map((it) => [it]));
+      host.crash();
+    }
+    assert.equal(await ingressAt(last), 'deny');
+  });
+});
+
+slow('on one of two equal sides, a keeper serves, and the joiner warns', async () => {
+  await withTenant(async (world, [, keeper, joiner], _, warnings) => {
+    world.partition([[keeper, joiner]]);
+    await world.sleep(200_000);
+    assert.deepEqual([await ingressAt(joiner), warnings.at(-1)], ['deny', 'WARN_READY_ALONE']);
+  });
+});
+
+slow('the loss of a machine with most members blocks no join', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const keeper = await world.spawn();
+    const workers: SimNode[] = [];
+    for (const bindPort of [7001, 7002, 7003])
+      workers.push(await world.spawn({ host: '10.0.9.1', config: { bindPort } }));
+    const held = await workers[0]!.db.joinNetwork('tenant');
+    policies(held).set('ingress', 'deny');
+    await held.flush();
+    world.partition([workers]);
+    await world.sleep(30_000);
+    assert.equal(await ingressAt(keeper), 'deny');
+  });
+});
+
+// @shows flush-13
+test('a joiner warns of the file of a keeper that had crashed, while the later holder is down', async () => {
+  await withTenant(async (world, [member, keeper, next, last], held, warnings) => {
+    await world.sleep(2_000);
+    for (const it of [keeper, next]) it.crash();
+    await last.stop();
+    await world.sleep(20_000);
+    policies(held).delete('ingress');
+    await held.flush();
+    await member.stop();
+    const again = await world.restart(keeper, { join: false });
+    again.db.on('warning', ({ code }) => warnings.push(code));
+    assert.deepEqual([await ingressAt(again), warnings], ['deny', ['WARN_READY_ALONE']]);
+  }, FILES);
+});
+
+slow('after a power cut, the files of both holders serve without a warning', async () => {
+  await withTenant(async (world, hosts, _, warnings) => {
+    await world.sleep(2_000);
+    for (const it of hosts) it.crash();
+    const again: SimNode[] = [];
+    for (const it of hosts) again.push(await restart(world, it, warnings));
+    assert.deepEqual([await ingressAt(again[3]!), warnings], ['deny', []]);
+  }, FILES);
+});
+
+slow('`existing` does not accept the file of a keeper that stopped before the member', async () => {
+  await withTenant(async (world, [member, keeper, ...others], held) => {
+    for (const it of [...others, keeper]) await it.stop();
+    policies(held).delete('ingress');
+    await member.stop();
+    const { db } = await world.restart(keeper, { join: false });
+    const joined = db.joinNetwork('tenant', { existing: true, timeoutMs: 200_000 });
+    await assert.rejects(joined, /start the member that stopped last/);
+    await world.restart(member, { join: world.nodes.filter((it) => it.isRunning) });
+    assert.equal(policies(await db.joinNetwork('tenant')).get('ingress'), undefined);
+  }, FILES);
+});
+
+for (const forget of [false, true])
+  slow(
+    `a last delete outlasts a deploy and the long stop of a keeper${forget ? ', also with `forget`' : ''}`,
+    async () => {
+      await withTenant(
+        async (world, [member, keeper, ...others], held, warnings) => {
+          await keeper.stop();
+          policies(held).delete('ingress');
+          held.leave({ forget });
+          await world.sleep(300_000);
+          for (const old of [member, ...others]) {
+            await (await world.spawn()).db.joinNetwork('hosts');
+            await old.stop();
+          }
+          const again = await restart(world, keeper, warnings);
+          await world.sleep(10_000);
+          assert.deepEqual([keepersIn(world), await ingressAt(again)], [[], undefined]);
+        },
+        [{ tables }, { tables: { ...tables, file: '/tables' } }, { tables }, { tables }],
+      );
+    },
+  );
