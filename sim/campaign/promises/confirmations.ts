@@ -93,7 +93,7 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
         } else {
           for (const other of history.staysDuring(asked.network, asked.n, result.n)) {
             const { life } = other;
-            if (wasJoining(history, other, asked)) continue;
+            if (wasJoining(history, other, asked) || isToldAhead(history, other, result)) continue;
             const isDue = peers.includes(life.name);
             if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
           }
@@ -183,6 +183,18 @@ function wasJoining(history: History, stay: Stay, asked: Event): boolean {
   if (entered === undefined || entered.n > asked.n) return true;
   const isKnown = history.isCalmAt(stay.entering);
   return !isKnown && entered.atMs + KNOWN_MS > asked.atMs;
+}
+
+/**
+ * Whether a member may have stored the writes as expired, because its clock or the flusher's was wrong, and the flusher
+ * has warned of that. Waiting would not help, so the flush lists that member as missing.
+ */
+function isToldAhead(history: History, { life }: Stay, result: Event): boolean {
+  const isWrong = ({ life: id, n }: Event): boolean =>
+    n < result.n && (id === life.id || id === result.life);
+  const isTold = ({ code, life: id }: Event<'warned'>): boolean =>
+    id === result.life && code === 'WARN_CLOCK_BEHIND';
+  return history.of('wrongClock').some(isWrong) && history.of('warned').some(isTold);
 }
 
 /** A stay's last write to each lasting key and each key of its own, before a position. */
