@@ -3,8 +3,8 @@ import {
   CodecError,
   compoundParts,
   createWire,
-  decodeDirectPacket,
   decodeGossip,
+  decodeStraightPacket,
   decodeTableEvent,
   GOSSIP_TYPE,
   isKeyMessage,
@@ -144,8 +144,8 @@ function readGossip(
       sizes.tables += bytes.length;
       return;
     }
-    case GOSSIP_TYPE.direct: {
-      const inner = decodeDirectPacket(data).writes;
+    case GOSSIP_TYPE.straight: {
+      const inner = decodeStraightPacket(data).writes;
       if (inner.length > 0) readGossip(inner, sizes, writes);
       sizes.tables += bytes.length - inner.length;
       return;

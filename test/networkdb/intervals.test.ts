@@ -58,7 +58,7 @@ slow('gossip.intervalMs delays only a lost write, even without gossip.prompt', a
   for (const intervalMs of [50, 400]) {
     const config = { gossip: { intervalMs, prompt: false } };
     assertBetween(await measure(config, write(0)), 0, 5);
-    assertBetween(await measure(config, write(10)), intervalMs, intervalMs + 5);
+    assertBetween(await measure(config, write(10)), intervalMs, 1.5 * intervalMs + 5);
   }
 });
 

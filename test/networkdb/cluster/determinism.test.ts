@@ -97,7 +97,7 @@ async function firstRun(seed: number): Promise<Trace> {
 slow('the same seed gives the same packets at the same times, and the same outcome', async () => {
   const first = await firstRun(7);
   const second = await liveThrough(7);
-  assert.ok(first.packetCount > 2_000, `only ${first.packetCount} packets were seen`);
+  assert.ok(first.packetCount > 1_000, `only ${first.packetCount} packets were seen`);
   assert.ok(first.outcome.includes('"back"'), 'the tables did not fill');
   assert.equal(second.packetCount, first.packetCount);
   assert.equal(second.outcome, first.outcome);

@@ -34,9 +34,6 @@ export interface PollQuery {
 /** An older write has arrived or been mended, and is not carried. */
 const UNDER_WAY_MS = 2_000;
 
-/** Nor is a younger one than this, whose own packet has only just left, or shares that of the query. */
-const JUST_SENT_MS = 10;
-
 /**
  * A query has a checksum for at most this many other owners in a keyspace. Beyond that, it has one for the whole
  * keyspace, which also differs while anybody else's write is on its way.
@@ -70,7 +67,6 @@ export function pollQuery(
   const events: Uint8Array[] = [];
   for (const location of kept.toReversed()) {
     if (now - location.at > UNDER_WAY_MS) break;
-    if (now - location.at < JUST_SENT_MS && location.forwarded === undefined) continue;
     const write = keyspaces.includes(location.keyspace) ? currentWrite(state, location, now) : null;
     if (write === null) continue;
     if ((roomBytes -= compoundPartBytes(write.message.length)) < 0) break;

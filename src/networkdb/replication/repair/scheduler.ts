@@ -31,7 +31,7 @@ import { ComparisonServer } from './server.ts';
  *   a repair fetched entries                     invite a few members, which may lack them too
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
  *   what we lack is still arriving by link       fetch none of it, and compare again at the next mismatch
- *   no packet arrives at all                     compare by stream after each probe
+ *   packets have stopped arriving at all         compare at once, by stream
  *   no acks arrive                               compare thoroughly once a round, by stream
  *
  * A thorough repair also examines the ranges that an ordinary one skips to save traffic.
@@ -206,7 +206,7 @@ export class RepairScheduler {
   /** Like `hurry`, for a node that no packet reaches, and so no checksum either. */
   hurryByStream(peer: string): void {
     this.client.route = 'stream';
-    if (this.#backoffMs(peer) <= 0) this.hurry(peer);
+    this.hurry(peer);
   }
 
   /**

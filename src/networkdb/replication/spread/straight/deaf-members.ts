@@ -39,10 +39,15 @@ export class DeafMembers {
     this.#state = state;
   }
 
-  /** Call this whenever a probe shows that no packet reaches this node. It asks one holder of each network. */
-  askForHelp(): void {
+  /**
+   * Call this whenever a probe shows that no packet reaches this node. It asks one member of each network.
+   *
+   * @returns whether nobody has helped until now
+   */
+  askForHelp(): boolean {
     const { attachments, clock, localName, membership, networks, random } = this.#state;
-    if (clock.now() - this.#askedAt < ASK_MS) return;
+    const sinceMs = clock.now() - this.#askedAt;
+    if (sinceMs < ASK_MS) return false;
     this.#askedAt = clock.now();
     const helpers: string[] = [];
     for (const network of networks.names()) {
@@ -63,6 +68,7 @@ export class DeafMembers {
       writes: NO_BYTES,
     });
     for (const name of helpers) membership.sendStream(name, message, () => undefined);
+    return sinceMs > HELP_MS;
   }
 
   askedBy(member: string): void {
