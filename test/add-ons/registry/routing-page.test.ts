@@ -35,14 +35,15 @@ function recipe({ gateway, stock }: Service, heading: string, constant: string):
   return (compileFunction(body, [], { contextExtensions: [scope] }) as () => unknown)();
 }
 
-test('the recipe for zones keeps calls in the zone until that is down', () =>
+slow('the recipe for zones keeps calls in the zone until that is down', () =>
   withService(4, async (service) => {
     const { handles, repeat } = service;
     const orders = recipe(service, 'Keep calls in their zone', 'orders') as Registry<unknown>;
     assert.deepEqual(answering(await repeat(8, 0, () => orders.fetch('/'))), [2, 3]);
     await Promise.all(handles.slice(2).map((it) => it.withdraw()));
     assert.deepEqual(answering(await repeat(8, 0, () => orders.fetch('/'))), [0, 1]);
-  }));
+  }),
+);
 
 slow(
   'the recipe for a canary gives it its share, fails no GET when it breaks, and rolls back',
@@ -79,20 +80,23 @@ slow(
     }),
 );
 
-test('the recipe for a canary survives visitors without an id, and a setting of another shape', () =>
-  withService(4, async (service) => {
-    const { backend, repeat } = service;
-    const heading = 'Send a share of the users to a canary';
-    const getCart = recipe(service, heading, 'getCart') as (id?: number) => Promise<Response>;
-    const canaries = backend.network.table('canaries', json(), { lifetime: 'network' });
-    canaries.set('orders', { version: 'v2', percent: 100 });
-    await backend.network.flush();
-    assert.deepEqual(answering(await repeat(6, 0, () => getCart())), [1, 2, 3]);
-    assert.deepEqual(answering(await repeat(6, 0, () => getCart(17))), [0]);
-    canaries.set('orders', null);
-    await backend.network.flush();
-    assert.deepEqual(answering(await repeat(8, 0, () => getCart(17))), [0, 1, 2, 3]);
-  }));
+slow(
+  'the recipe for a canary survives visitors without an id, and a setting of another shape',
+  () =>
+    withService(4, async (service) => {
+      const { backend, repeat } = service;
+      const heading = 'Send a share of the users to a canary';
+      const getCart = recipe(service, heading, 'getCart') as (id?: number) => Promise<Response>;
+      const canaries = backend.network.table('canaries', json(), { lifetime: 'network' });
+      canaries.set('orders', { version: 'v2', percent: 100 });
+      await backend.network.flush();
+      assert.deepEqual(answering(await repeat(6, 0, () => getCart())), [1, 2, 3]);
+      assert.deepEqual(answering(await repeat(6, 0, () => getCart(17))), [0]);
+      canaries.set('orders', null);
+      await backend.network.flush();
+      assert.deepEqual(answering(await repeat(8, 0, () => getCart(17))), [0, 1, 2, 3]);
+    }),
+);
 
 test('the recipes for sticky sessions and for one version each use one instance', () =>
   withService(4, async (service) => {

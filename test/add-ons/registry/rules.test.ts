@@ -86,11 +86,12 @@ slow("one user's slow requests move few other calls off a preferred instance", (
   }),
 );
 
-test('the third try leaves a preferred zone in which two instances have refused the request', () =>
+slow('the third try leaves a preferred zone in which two instances have refused the request', () =>
   withService(6, async ({ serve, stock }) => {
     serve((at) => [10, at < 3 ? 503 : 200]);
     assert.equal((await stock.fetch('/', { prefer: inA })).status, 200);
-  }));
+  }),
+);
 
 test('long polls that end together do not make their instance slow', () =>
   withService(2, async ({ repeat, serve, stock, world }) => {

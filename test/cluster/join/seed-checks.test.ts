@@ -122,7 +122,7 @@ for (const [title, seed, movedTo, expected] of [
   ['leads to a host where nothing has started raises nothing', '10.1.0.1:7946', 9000, 0],
   ['finds its member raises nothing', '10.1.0.1:7950', 7950, 0],
 ] as const) {
-  test(`a seed with a port that ${title}`, async () => {
+  slow(`a seed with a port that ${title}`, async () => {
     await simulate({ seed: 1 }, async (world) => {
       world.names.set('shop.internal', ['10.1.0.1']);
       const moved = await start(world, '10.1.0.1', { bindPort: movedTo });

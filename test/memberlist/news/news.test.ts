@@ -142,16 +142,19 @@ slow('news reaches the members that its teller cannot reach', async () => {
   });
 });
 
-test('a member that misses news for 300 ms learns it as soon as by gossip, also from a leaver', async () => {
-  await simulate({}, async (world) => {
-    const service = await new Service(world).grow(12);
-    const leaver = service.take();
-    world.partition([[service.replicas[0]!.process.host]]);
-    void world.sleep(300).then(() => world.heal());
-    void service.stop(leaver);
-    await service.untilWhole(400);
-  });
-});
+slow(
+  'a member that misses news for 300 ms learns it as soon as by gossip, also from a leaver',
+  async () => {
+    await simulate({}, async (world) => {
+      const service = await new Service(world).grow(12);
+      const leaver = service.take();
+      world.partition([[service.replicas[0]!.process.host]]);
+      void world.sleep(300).then(() => world.heal());
+      void service.stop(leaver);
+      await service.untilWhole(400);
+    });
+  },
+);
 
 slow('a lost packet of news is sent again within 50 ms', async () => {
   await simulate({}, async (world) => {

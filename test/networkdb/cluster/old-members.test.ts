@@ -124,15 +124,18 @@ test('an old member that comes in through one of 2.0 is not listed, and gets no 
   await cluster.close();
 });
 
-test('a member that is rolled back to an old release is dropped, although it answers probes', async () => {
-  const cluster = new DbCluster();
-  const { db, host } = await cluster.spawnDb();
-  let metadata = OF_2_0;
-  const { member } = await standIn(cluster, 'old', () => metadata);
-  await cluster.settle(member.join([host]));
-  metadata = OF_1_9;
-  await cluster.settle(member.updateNode());
-  cluster.runFor(60_000);
-  assert.deepEqual(namesOf(db), [db.name]);
-  await cluster.close();
-});
+slow(
+  'a member that is rolled back to an old release is dropped, although it answers probes',
+  async () => {
+    const cluster = new DbCluster();
+    const { db, host } = await cluster.spawnDb();
+    let metadata = OF_2_0;
+    const { member } = await standIn(cluster, 'old', () => metadata);
+    await cluster.settle(member.join([host]));
+    metadata = OF_1_9;
+    await cluster.settle(member.updateNode());
+    cluster.runFor(60_000);
+    assert.deepEqual(namesOf(db), [db.name]);
+    await cluster.close();
+  },
+);

@@ -166,7 +166,7 @@ test('a hung process fails before its successor at another address joins', async
   await shop.close();
 });
 
-test('a process that freezes twice fails twice', async () => {
+slow('a process that freezes twice fails twice', async () => {
   const shop = await joinedByThird();
   for (let round = 0; round < 2; round += 1) {
     shop.node(3).runtime.pause(40_000);

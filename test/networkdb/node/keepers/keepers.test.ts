@@ -279,7 +279,7 @@ test('a keeper without a file stops quietly after the member that has one', asyn
   );
 });
 
-test('with `copies: 1`, nobody is asked', async () => {
+slow('with `copies: 1`, nobody is asked', async () => {
   await withTenant(
     async (world) => {
       await world.sleep(90_000);

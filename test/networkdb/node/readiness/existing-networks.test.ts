@@ -69,23 +69,26 @@ for (const [what, seeds, options] of [
   ["a DNS name and 'ignore'", ['members'], { silentSeeds: 'ignore' }],
 ] as const) {
   // @shows joins-8
-  test(`new members that reach only each other wait for the tables of an existing network, with ${what}`, async () => {
-    await simulate({}, async (world) => {
-      // Without the periodic check of its seeds, the holder never makes contact.
-      await startHolder(world, 1, { rejoin: { bootstrapIntervalMs: false } });
-      world.names.set('members', [1, 2, 3].map(hostOf));
-      await Promise.all([2, 3].map((at) => idleHost(world, at)));
-      shieldHolder(world);
-      const fresh = await Promise.all(
-        [2, 3].map((at) => startReplica(world, at, seeds, { ...EXISTING, ...options })),
-      );
-      await world.sleep(LONG_MS);
-      assertWaiting(...fresh);
-      world.network.dropDial = world.network.dropPacket = null;
-      // By now they ask their seeds every 10 s.
-      assert.deepEqual(await Promise.all(fresh.map((it) => sizeWhenReady(it, 11_000))), [1, 1]);
-    });
-  });
+  slow(
+    `new members that reach only each other wait for the tables of an existing network, with ${what}`,
+    async () => {
+      await simulate({}, async (world) => {
+        // Without the periodic check of its seeds, the holder never makes contact.
+        await startHolder(world, 1, { rejoin: { bootstrapIntervalMs: false } });
+        world.names.set('members', [1, 2, 3].map(hostOf));
+        await Promise.all([2, 3].map((at) => idleHost(world, at)));
+        shieldHolder(world);
+        const fresh = await Promise.all(
+          [2, 3].map((at) => startReplica(world, at, seeds, { ...EXISTING, ...options })),
+        );
+        await world.sleep(LONG_MS);
+        assertWaiting(...fresh);
+        world.network.dropDial = world.network.dropPacket = null;
+        // By now they ask their seeds every 10 s.
+        assert.deepEqual(await Promise.all(fresh.map((it) => sizeWhenReady(it, 11_000))), [1, 1]);
+      });
+    },
+  );
 }
 
 slow(
@@ -134,25 +137,30 @@ slow(
   },
 );
 
-test('after the loss of every copy, one member without the option ends the wait of all', async () => {
-  await simulate({}, async (world) => {
-    const seeds = [1, 2, 3].map(hostOf);
-    await Promise.all([1, 2, 3].map((at) => idleHost(world, at)));
-    const waiting = await Promise.all([1, 2].map((at) => startReplica(world, at, seeds, EXISTING)));
-    await world.sleep(LONG_MS);
-    assertWaiting(...waiting);
-    const starter = await startReplica(world, 3, seeds, { silentSeeds: 'wait' });
-    await Promise.all([starter, ...waiting].map((it) => sizeWhenReady(it, 2_000)));
+slow(
+  'after the loss of every copy, one member without the option ends the wait of all',
+  async () => {
+    await simulate({}, async (world) => {
+      const seeds = [1, 2, 3].map(hostOf);
+      await Promise.all([1, 2, 3].map((at) => idleHost(world, at)));
+      const waiting = await Promise.all(
+        [1, 2].map((at) => startReplica(world, at, seeds, EXISTING)),
+      );
+      await world.sleep(LONG_MS);
+      assertWaiting(...waiting);
+      const starter = await startReplica(world, 3, seeds, { silentSeeds: 'wait' });
+      await Promise.all([starter, ...waiting].map((it) => sizeWhenReady(it, 2_000)));
 
-    await Promise.all([starter.db.stop(), waiting[0]!.db.stop()]);
-    await world.sleep(LONG_MS);
-    assert.equal(waiting[1]!.network.standing, 'ready');
-    waiting[1]!.network.leave();
-    await waiting[1]!.db.joinNetwork('prod', AT_ONCE);
-    await world.sleep(LONG_MS);
-    assertWaiting(waiting[1]!);
-  });
-});
+      await Promise.all([starter.db.stop(), waiting[0]!.db.stop()]);
+      await world.sleep(LONG_MS);
+      assert.equal(waiting[1]!.network.standing, 'ready');
+      waiting[1]!.network.leave();
+      await waiting[1]!.db.joinNetwork('prod', AT_ONCE);
+      await world.sleep(LONG_MS);
+      assertWaiting(waiting[1]!);
+    });
+  },
+);
 
 test("only the listed networks wait, and '*' lists all but those of the add-ons", async () => {
   await simulate({}, async (world) => {

@@ -6,6 +6,7 @@ import { json, Network } from '../../../../src/networkdb/index.ts';
 import { readBytes } from '../../../../src/networkdb/replica/watch/change.ts';
 import type { BatchOptions, Change, Watch } from '../../../../src/networkdb/index.ts';
 import type { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { slow } from '../../../support/slow.ts';
 import type { Pair } from './pair.ts';
 import { pair } from './pair.ts';
 
@@ -80,7 +81,7 @@ test('a batch with zero delay holds the changes already buffered', async () => {
   await watch.return();
 });
 
-test('a watch yields to the event loop after 128 changes, also in batch mode', async () => {
+slow('a watch yields to the event loop after 128 changes, also in batch mode', async () => {
   const { cluster, ours, theirs } = pair();
   for (let i = 0; i < 300; i += 1) ours.set(`k${i}`, 'v');
   cluster.clock.runFor(1_000);

@@ -250,20 +250,23 @@ async function stopWithoutHeir(world: World, [last, next]: Hosts): Promise<void>
 }
 
 for (const isNew of [false, true]) {
-  test(`${isNew ? 'a later' : 'a'} member waits for the file of one that has stopped and reached no heir`, async () => {
-    await withOneCopy(
-      async (world, hosts) => {
-        await stopWithoutHeir(world, hosts);
-        const { db } = isNew ? await world.spawn({ join: [hosts[1].host] }) : hosts[1];
-        db.on('warning', () => undefined);
-        const joined = db.joinNetwork('tenant');
-        await world.sleep(60_000);
-        await world.restart(hosts[0], { join: [hosts[1].host] });
-        assert.equal(policies(await joined).get('ingress'), 'deny');
-      },
-      [WITH_FILE, {}],
-    );
-  });
+  slow(
+    `${isNew ? 'a later' : 'a'} member waits for the file of one that has stopped and reached no heir`,
+    async () => {
+      await withOneCopy(
+        async (world, hosts) => {
+          await stopWithoutHeir(world, hosts);
+          const { db } = isNew ? await world.spawn({ join: [hosts[1].host] }) : hosts[1];
+          db.on('warning', () => undefined);
+          const joined = db.joinNetwork('tenant');
+          await world.sleep(60_000);
+          await world.restart(hosts[0], { join: [hosts[1].host] });
+          assert.equal(policies(await joined).get('ingress'), 'deny');
+        },
+        [WITH_FILE, {}],
+      );
+    },
+  );
 }
 
 for (const [config, waitMs] of [
@@ -303,21 +306,24 @@ test('a join waits for that file although a member that was full has some of the
 });
 
 for (const isJoiner of [false, true]) {
-  test(`${isJoiner ? 'a stranger at' : 'beside a stranger at'} the address of a crashed holder, a join waits for its file`, async () => {
-    await withOneCopy(
-      async (world, [holder, next]) => {
-        holder.crash();
-        await world.sleep(10_000);
-        const stranger = await world.spawn({ host: holder.host, join: [next.host] });
-        const { db } = isJoiner ? stranger : next;
-        const network = await db.on('warning', () => undefined).joinNetwork('tenant', AT_ONCE);
-        await world.sleep(115_000);
-        assert.equal(network.standing, 'joining');
-        await network.ready({ timeoutMs: 10_000 });
-      },
-      [WITH_FILE, {}],
-    );
-  });
+  slow(
+    `${isJoiner ? 'a stranger at' : 'beside a stranger at'} the address of a crashed holder, a join waits for its file`,
+    async () => {
+      await withOneCopy(
+        async (world, [holder, next]) => {
+          holder.crash();
+          await world.sleep(10_000);
+          const stranger = await world.spawn({ host: holder.host, join: [next.host] });
+          const { db } = isJoiner ? stranger : next;
+          const network = await db.on('warning', () => undefined).joinNetwork('tenant', AT_ONCE);
+          await world.sleep(115_000);
+          assert.equal(network.standing, 'joining');
+          await network.ready({ timeoutMs: 10_000 });
+        },
+        [WITH_FILE, {}],
+      );
+    },
+  );
 }
 
 test('a successor with that file and a new name ends the wait at once', async () => {
@@ -360,7 +366,7 @@ for (const [pausedMs, ingress] of [
   );
 }
 
-test('a stopping keeper finds the one member that answers among many that are frozen', async () => {
+slow('a stopping keeper finds the one member that answers among many that are frozen', async () => {
   await withOneCopy(
     async (_world, [last, ...others], _, warnings) => {
       for (const other of others.slice(0, -1)) other.pause(15_000);
@@ -371,7 +377,7 @@ test('a stopping keeper finds the one member that answers among many that are fr
   );
 });
 
-test('the deletes that a silent member lacks outlast the stop of their keeper', async () => {
+slow('the deletes that a silent member lacks outlast the stop of their keeper', async () => {
   await withTenant(async (world, [silent, remover, next], held, warnings) => {
     const network = await remover.db.joinNetwork('tenant');
     await world.sleep(1_000);
@@ -587,7 +593,7 @@ test('a leaver keeps the entries in its file if their recipient dies at once', a
 });
 
 for (const fate of ['crashes without a file', 'restarts before it has saved them'] as const)
-  test(`a leaver serves the entries from its file if their recipient ${fate}`, async () => {
+  slow(`a leaver serves the entries from its file if their recipient ${fate}`, async () => {
     const restarts = fate !== 'crashes without a file';
     await withTenant(
       async (world, [, next, last], held) => {
@@ -602,37 +608,40 @@ for (const fate of ['crashes without a file', 'restarts before it has saved them
     );
   });
 
-test('a leaver keeps the entries in its file if their recipient cannot write its own', async (t) => {
-  const broken = new Set<unknown>();
-  const store = MemoryFiles.prototype.store;
-  t.mock.method(
-    MemoryFiles.prototype,
-    'store',
-    function (this: MemoryFiles, clock: Parameters<typeof store>[0]) {
-      const files = store.call(this, clock);
-      const failing =
-        (name: 'append' | 'write'): typeof files.write =>
-        (path, text, done) => {
-          if (!broken.has(this)) return files[name](path, text, done);
-          clock.schedule(0, () => done(new TransportError('ERR_FILE', 'EIO')));
-        };
-      return { ...files, append: failing('append'), write: failing('write') };
-    },
-  );
-  await withOneCopy(
-    async (world, [leaver, next], held, warnings) => {
-      broken.add(next.files);
-      held.leave();
-      await ingressAt(next);
-      await world.sleep(110_000);
-      assert.deepEqual(warnings, ['WARN_TABLES_FILE', 'WARN_TABLES_FILE']);
-      assert.doesNotMatch(next.files.get('/tables') ?? '', /ingress/);
-      assert.match(leaver.files.get('/tables') ?? '', /ingress/);
-      assert.equal(keptBy(leaver), 1);
-    },
-    [WITH_FILE, WITH_FILE, {}],
-  );
-});
+slow(
+  'a leaver keeps the entries in its file if their recipient cannot write its own',
+  async (t) => {
+    const broken = new Set<unknown>();
+    const store = MemoryFiles.prototype.store;
+    t.mock.method(
+      MemoryFiles.prototype,
+      'store',
+      function (this: MemoryFiles, clock: Parameters<typeof store>[0]) {
+        const files = store.call(this, clock);
+        const failing =
+          (name: 'append' | 'write'): typeof files.write =>
+          (path, text, done) => {
+            if (!broken.has(this)) return files[name](path, text, done);
+            clock.schedule(0, () => done(new TransportError('ERR_FILE', 'EIO')));
+          };
+        return { ...files, append: failing('append'), write: failing('write') };
+      },
+    );
+    await withOneCopy(
+      async (world, [leaver, next], held, warnings) => {
+        broken.add(next.files);
+        held.leave();
+        await ingressAt(next);
+        await world.sleep(110_000);
+        assert.deepEqual(warnings, ['WARN_TABLES_FILE', 'WARN_TABLES_FILE']);
+        assert.doesNotMatch(next.files.get('/tables') ?? '', /ingress/);
+        assert.match(leaver.files.get('/tables') ?? '', /ingress/);
+        assert.equal(keptBy(leaver), 1);
+      },
+      [WITH_FILE, WITH_FILE, {}],
+    );
+  },
+);
 
 test("a copy from another node's file does not end the wait for a silent holder", async () => {
   await withOneCopy(

@@ -183,21 +183,24 @@ const LOADS: Readonly<
 };
 
 // @shows convergence-3
-test('occasional, flushed, sustained and large writes get around a cut between two members', async () => {
-  for (const [name, load] of Object.entries(LOADS)) {
-    await withMembers(3, async (world, [a, b]) => {
-      await delays(world, a, b, { ...load, count: load.count / 4 });
-      await world.sleep(1_500);
-      world.cut(a.node, b.node);
-      const took = await delays(world, a, b, load);
-      assert.ok(Math.max(...took) <= load.firstMs, `${name}: ${Math.max(...took)} ms at first`);
-      assert.ok(
-        (took.at(-1) ?? NaN) <= (load.laterMs ?? 30),
-        `${name}: ${took.at(-1)} ms later on`,
-      );
-    });
-  }
-});
+slow(
+  'occasional, flushed, sustained and large writes get around a cut between two members',
+  async () => {
+    for (const [name, load] of Object.entries(LOADS)) {
+      await withMembers(3, async (world, [a, b]) => {
+        await delays(world, a, b, { ...load, count: load.count / 4 });
+        await world.sleep(1_500);
+        world.cut(a.node, b.node);
+        const took = await delays(world, a, b, load);
+        assert.ok(Math.max(...took) <= load.firstMs, `${name}: ${Math.max(...took)} ms at first`);
+        assert.ok(
+          (took.at(-1) ?? NaN) <= (load.laterMs ?? 30),
+          `${name}: ${took.at(-1)} ms later on`,
+        );
+      });
+    }
+  },
+);
 
 async function blockPackets(world: World, [a, b]: [Member, Member, ...Member[]]): Promise<void> {
   world.partition([[b.node]], 'packets');

@@ -209,29 +209,32 @@ test('a shared file loses a network that all replicas forget, in either order', 
 });
 
 // @shows joins-19
-test('a crash soon after a forget brings back nothing, although a large file has not been rewritten', async () => {
-  await withNode(async ({ world, disk, node, db, table }) => {
-    for (let at = 0; at < 140; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
-    const tenants = await Promise.all(
-      ['first', 'second', 'reused'].map((name) => db.joinNetwork(name)),
-    );
-    for (const tenant of tenants) open(tenant).set('order', 'v');
-    await world.sleep(2_000);
-    for (const tenant of tenants) {
-      tenant.leave({ forget: true });
-      // Longer than the second within which the node saves other changes.
-      await world.sleep(1_500);
-    }
-    open(await db.joinNetwork('reused')).set('new', 'v');
-    await world.sleep(1_000);
-    node.crash();
-    assert.match(disk.get(PATH) ?? '', /"second","t","order"/);
-    const next = await start(world, disk);
-    const sizeOf = async (name: string) => open(await next.db.joinNetwork(name)).size;
-    assert.deepEqual([await sizeOf('first'), await sizeOf('second')], [0, 0]);
-    assert.deepEqual([...open(await next.db.joinNetwork('reused')).keys()], ['new']);
-  });
-});
+slow(
+  'a crash soon after a forget brings back nothing, although a large file has not been rewritten',
+  async () => {
+    await withNode(async ({ world, disk, node, db, table }) => {
+      for (let at = 0; at < 140; at += 1) table.set(`large-${at}`, 'x'.repeat(60_000));
+      const tenants = await Promise.all(
+        ['first', 'second', 'reused'].map((name) => db.joinNetwork(name)),
+      );
+      for (const tenant of tenants) open(tenant).set('order', 'v');
+      await world.sleep(2_000);
+      for (const tenant of tenants) {
+        tenant.leave({ forget: true });
+        // Longer than the second within which the node saves other changes.
+        await world.sleep(1_500);
+      }
+      open(await db.joinNetwork('reused')).set('new', 'v');
+      await world.sleep(1_000);
+      node.crash();
+      assert.match(disk.get(PATH) ?? '', /"second","t","order"/);
+      const next = await start(world, disk);
+      const sizeOf = async (name: string) => open(await next.db.joinNetwork(name)).size;
+      assert.deepEqual([await sizeOf('first'), await sizeOf('second')], [0, 0]);
+      assert.deepEqual([...open(await next.db.joinNetwork('reused')).keys()], ['new']);
+    });
+  },
+);
 
 test('the kept sample of a file with a forgotten network opens without it', async () => {
   const disk = new Disk();

@@ -101,7 +101,7 @@ test('the first write after a pause arrives at once, and the next ones share a p
 });
 
 // @shows convergence-2
-test('at 25 % packet loss every member gets every write, at under two copies each', () => {
+slow('at 25 % packet loss every member gets every write, at under two copies each', () => {
   // Without links, so that packets alone must do it.
   for (const [seed, names] of [NAMES.slice(0, 3), NAMES, MANY].entries()) {
     const cluster = new FakeCluster({ seed, links: false, loss: 0.25, tables: OFF });
