@@ -3,12 +3,14 @@ import { test } from 'node:test';
 
 import type { Keyspace } from '../../../src/codec/index.ts';
 import { asKeyspace, keepBytes } from '../../../src/codec/index.ts';
+import { addChecksum, emptyChecksum } from '../../../src/networkdb/store/checksums.ts';
 import type { EntryVersion, OwnerGroup, StoredEntry } from '../../../src/networkdb/store/entry.ts';
+import { isReplicated } from '../../../src/networkdb/store/entry.ts';
 import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import { readBytes } from '../../../src/networkdb/replica/watch/change.ts';
 import { TableSnapshot } from '../../../src/networkdb/tables/table-snapshot.ts';
-import { SliceScheduler } from '../../../src/runtime/index.ts';
+import { randomBelow, SeededRandom, SliceScheduler } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode } from '../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../testkit/plain-write.ts';
@@ -193,4 +195,31 @@ test('lasting entries are listed by owner and time, as they were when the list w
     Array.from(entries, ({ time }) => time),
     [1, 3, 2],
   );
+});
+
+test("a keyspace's checksum is that of its replicated entries, after any order of changes", () => {
+  const store = new EntryStore();
+  const keyspace = asKeyspace('n');
+  const random = new SeededRandom(1);
+  const any = <T>(items: readonly T[]): T => items[randomBelow(random, items.length)] as T;
+  for (let time = 1; time <= 300; time += 1) {
+    const group = store.group(keyspace, any(['a', 'b', 'c']), 'present');
+    const address = { table: 't', key: `k${randomBelow(random, 12)}` };
+    const isDeleted = any([true, false]);
+    const entry = store.put(
+      group,
+      address,
+      write(time, isDeleted),
+      isDeleted ? time + any([1, 30]) : 0,
+    );
+    if (time % 5 === 0)
+      store.setState(group, any(['present', 'present', 'kept', 'hidden', 'gone']));
+    if (time % 7 === 0) store.remove(entry);
+    if (time % 3 === 0) for (const it of store.tombstones.nearExpiry(time + 10)) store.uncount(it);
+    const expected = emptyChecksum();
+    for (const { entries } of store.snapshot({ keyspace }))
+      for (const it of entries.range())
+        if (it.isCounted && isReplicated(it.group)) addChecksum(expected, it);
+    assert.deepEqual(store.checksumOf(keyspace), expected, `at ${time}`);
+  }
 });

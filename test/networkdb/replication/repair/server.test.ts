@@ -100,7 +100,7 @@ test("a tombstone that has left a peer's checksums leaves this node's too, and i
   const checksumAt = ({ state }: ScriptedNode) => state.store.checksumOf(LASTING);
   node.put('key', { keyspace: LASTING, isDeleted: true });
   const tombstone = peer.put('key', { keyspace: LASTING, isDeleted: true });
-  tombstone.group.entries.uncount(tombstone);
+  peer.state.store.uncount(tombstone);
   assert.notDeepEqual(checksumAt(node), checksumAt(peer));
   ask(node, 1, whole(listOf(peer.state.store, LASTING, WHOLE_KEYSPACE), LASTING));
   assert.deepEqual([checksumAt(node), node.syncs()], [checksumAt(peer), []]);
