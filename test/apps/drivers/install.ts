@@ -35,6 +35,9 @@ export function installReleased(app: App): string {
   const folder = join(app.folder, 'released');
   cpSync(join(app.folder, 'dist'), folder, { recursive: true });
   cpSync(releaseFolder(LAST_RELEASE), join(folder, 'node_modules/networkdb'), { recursive: true });
+  // That build is not bundled, so it imports a package that the published one contains.
+  const bundled = 'node_modules/@exodus/bytes';
+  cpSync(bundled, join(folder, bundled), { recursive: true });
   extractRelease(LAST_RELEASE, [DRIVERS], folder);
   for (const path of globSync(join(folder, 'examples/**/*.ts')))
     writeFileSync(path.replace(/ts$/, 'js'), stripTypeScriptTypes(readFileSync(path, 'utf8')));
