@@ -35,6 +35,8 @@ export interface Traffic {
 const NAMED_INTERVALS = 10;
 const KEPT_INTERVALS = 50;
 
+const TRIM_EVERY = 32;
+
 /** In all networks together. */
 export const MAX_RECENT_PACKETS = 2_048;
 
@@ -81,16 +83,16 @@ export class RecentPackets {
     this.#order.push(packet);
     if (isLate) return packet;
     const { latest } = this.trafficOf(keyspace);
-    const since = this.#namedSince(at);
-    latest.push(packet);
-    while (latest.length > MAX_PACKET_IDS || (latest[0] as RecentPacket).at < since) latest.shift();
+    // In batches, because a look at the oldest packet is a cache miss.
+    if (latest.push(packet) % TRIM_EVERY === 0)
+      latest.splice(0, latest.length - this.latestIds(keyspace, MAX_PACKET_IDS).length);
     return packet;
   }
 
   /** The ids of the newest packets of a keyspace, newest first. */
   latestIds(keyspace: Keyspace, count: number): number[] {
     const { latest } = this.trafficOf(keyspace);
-    const since = this.#namedSince(this.#state.clock.now());
+    const since = this.#state.clock.now() - NAMED_INTERVALS * this.#state.options.gossipIntervalMs;
     const ids: number[] = [];
     for (let at = latest.length - 1; at >= 0 && ids.length < count; at -= 1) {
       const packet = latest[at] as RecentPacket;
@@ -102,10 +104,6 @@ export class RecentPackets {
 
   clear(): void {
     this.#forgetBefore(Infinity);
-  }
-
-  #namedSince(now: number): number {
-    return now - NAMED_INTERVALS * this.#state.options.gossipIntervalMs;
   }
 
   /** Also makes room for one more packet. */
