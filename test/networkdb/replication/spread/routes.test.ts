@@ -62,7 +62,7 @@ test('a write that takes links ends the gossip of an older write to its key', ()
   const relaying = new BareRouter({}, ['a', 'b']);
   relaying.router.relay(relaying.received('k'), 'gossip');
   relaying.router.relay(relaying.received('k'), 'relay-link');
-  assert.deepEqual(relaying.waysOf('k'), ['link a relay', 'link b relay']);
+  assert.deepEqual(relaying.waysOf('k'), ['link b relay']);
   assert.equal(relaying.counted('relayed'), 2);
 });
 
@@ -247,19 +247,19 @@ test('a write that no member can be asked to relay is gossiped', () => {
 
 test('a write is gossiped if the streams to all members that could relay it fail', () => {
   const node = new BareRouter();
-  node.add(['a'], GO);
-  node.refusing.add('a');
+  node.add(['a', 'b'], GO);
+  node.refusing.add('b');
   node.router.relay(node.received('k'), 'relay-link');
-  assert.deepEqual(node.waysOf('k', 1_000), ['packets', 'stream a']);
+  assert.deepEqual(node.waysOf('k', 1_000), ['packets', 'stream b']);
 });
 
-test('a member whose stream fails is passed over in the chain of relays', () => {
+test('the owner, and a member whose stream fails, are passed over in the chain of relays', () => {
   const node = new BareRouter();
   node.add(['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'], GO);
-  node.refusing.add('a');
+  node.refusing.add('b');
   node.router.relay(node.received('k'), 'relay-link');
-  assert.ok(!node.waysOf('k', 0.5).includes('stream b'));
-  assert.ok(node.waysOf('k').includes('stream b'));
+  assert.ok(node.waysOf('k', 0.5).every((way) => way !== 'stream a' && way !== 'stream c'));
+  assert.ok(node.waysOf('k').includes('stream c'));
 });
 
 /** Queues more writes than packets should carry. */
