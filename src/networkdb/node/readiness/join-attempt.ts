@@ -149,7 +149,8 @@ export class JoinAttempt {
     const { state } = this.#parts;
     const { network } = this.#own;
     if (!this.#awaitsLargerSide) {
-      const isBeyond = this.#mayHaveOldCopy && holdersBeyond(state, network).length > 0;
+      const isKept = this.#mayHaveOldCopy && !this.tables.isFromMember;
+      const isBeyond = isKept && holdersBeyond(state, network).length > 0;
       this.#awaitsLargerSide = isBeyond && isSmallerSide(state) && this.#running().length > 0;
     } else if (this.#running().length === 0 || hasReadyMember(state, network)) {
       this.#awaitsLargerSide = false;
@@ -232,7 +233,7 @@ export class JoinAttempt {
     if (state.options.silentSeeds === 'ignore') return undefined;
     if (this.#join.copy.isLatest)
       return this.#own.hasCopy === true
-        ? doubtOfKeepers(state, this.#own)
+        ? doubtOfKeepers(state, this.#own, this.tables.isFromMember)
         : silentHolders.besideFile(this.#own.network).doubt;
     // A seed that rejects this node runs members whose networks it cannot see.
     const countsRejections =

@@ -73,10 +73,14 @@ export function isSmallerSide(state: Context): boolean {
 }
 
 /** What remains open if a member becomes ready with a copy for which only keepers vouch (`keepers/freshness.ts`). */
-export function doubtOfKeepers(state: Context, own: OwnAttachment): string | undefined {
+export function doubtOfKeepers(
+  state: Context,
+  own: OwnAttachment,
+  isFromMember: boolean,
+): string | undefined {
   const { attachments } = state;
   const { network } = own;
-  if (own.hasBeenReady === true) return undefined;
+  if (own.hasBeenReady === true || isFromMember) return undefined;
   const live = otherHolders(state, network).filter((it) => attachments.isReady(network, it));
   const isUnwitnessed =
     live.length === 0

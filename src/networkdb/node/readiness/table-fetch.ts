@@ -1,6 +1,7 @@
 import type { Address } from '../../../runtime/index.ts';
 import { sameAddress, sample } from '../../../runtime/index.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { isOfMember } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { JoinResult } from '../../replication/index.ts';
 import type { LocalCopy } from './local-copy.ts';
@@ -23,6 +24,8 @@ type Request =
 
 /** Gets a joining node the tables of the members that it can reach. One instance serves one wait. */
 export class TableFetch {
+  /** Whether a ready member has sent its tables, and not only a keeper. */
+  isFromMember = false;
   readonly #parts: StandingParts;
   readonly #own: OwnAttachment;
   readonly #copy: LocalCopy;
@@ -84,6 +87,7 @@ export class TableFetch {
   /** Forgets that a ready member has sent its tables. */
   restart(): void {
     this.#need = { name: 'anyReadyMember' };
+    this.isFromMember = false;
   }
 
   /** Notes that a member which has left the network has begun or finished its hand-over. */
@@ -178,6 +182,7 @@ export class TableFetch {
       need.member !== member &&
       this.#parts.state.attachments.isReady(this.#own.network, need.member);
     if (!awaitsAnother) this.#need = { name: 'met' };
+    this.isFromMember ||= isOfMember(this.#parts.state.attachments.peer(member, this.#own.network));
     this.#copy.received();
   }
 
