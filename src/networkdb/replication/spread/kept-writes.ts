@@ -5,6 +5,7 @@ import { currentWrite, writeOf } from '../../replica/write.ts';
 import { isLasting, keyspaceOf } from '../../store/keyspaces.ts';
 import type { Audience, Audiences } from './audience.ts';
 import { NEW_MEMBER_MS } from './audience.ts';
+import type { GossipSender } from './gossip/gossip.ts';
 import { groupsOf } from './groups.ts';
 import type { HeldTouches } from './held-touches.ts';
 import type { Outboxes } from './outboxes/outboxes.ts';
@@ -27,6 +28,7 @@ interface Routes {
 }
 
 interface Parts {
+  readonly gossip: Pick<GossipSender, 'unsent'>;
   readonly links: Links;
   readonly numbers: WriteNumbers;
   readonly outboxes: Outboxes;
@@ -38,6 +40,7 @@ interface Parts {
 export class KeptWrites {
   readonly #state: Context;
   readonly #routes: Routes;
+  readonly #gossip: Parts['gossip'];
   readonly #links: Links;
   readonly #numbers: WriteNumbers;
   readonly #outboxes: Outboxes;
@@ -47,6 +50,7 @@ export class KeptWrites {
   constructor(state: Context, parts: Parts, routes: Routes) {
     this.#state = state;
     this.#routes = routes;
+    this.#gossip = parts.gossip;
     this.#links = parts.links;
     this.#numbers = parts.numbers;
     this.#outboxes = parts.outboxes;
@@ -71,10 +75,12 @@ export class KeptWrites {
     const linked = members.filter((name) => this.#links.isUsable(name));
     const linkedMembers = linked.filter((name) => attachments.isMember(network, name));
     const kept = this.#numbers.takeKept(network);
-    const writes = currentWrites(
-      this.#state,
-      kept.filter((write) => write.forwarded === undefined),
-    );
+    const writes = kept.flatMap((location) => {
+      if (location.forwarded !== undefined) return [];
+      const message = this.#gossip.unsent(location);
+      if (message === undefined) return currentWrites(this.#state, [location]);
+      return writeOf(location, message, location.at, location.number);
+    });
     for (const write of writes) {
       const audience = this.#audiences.of(write.keyspace);
       const linkedCount = isLasting(write.keyspace) ? linked.length : linkedMembers.length;
