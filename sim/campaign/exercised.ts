@@ -70,6 +70,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'tenants: moves during faults': 100,
   'tenants: deploys while idle': 2,
   'tenants: hosts lost': 10,
+  'tenants: absent keepers': 4,
   'tenants: frozen replicas replaced': 1,
   'registry: a check that fails': 5,
   'registry: a check that throws': 5,

@@ -1,6 +1,7 @@
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { DEFAULT_STALL_TIMEOUT_MS } from '../../../src/networkdb/replica/peers/stall-timeout.ts';
 import type { Step } from '../run/script.ts';
+import { missDeletes } from './absences.ts';
 import { claimApart } from './claims.ts';
 import type { Dice } from './dice.ts';
 import type { Member } from './member.ts';
@@ -29,6 +30,7 @@ export const EPISODES: Readonly<
   blackout: deployWhileIdle,
   isolate: claimApart,
   vanish: loseHosts,
+  lone: missDeletes,
 
   /** New tenants arrive. */
   async enter(platform, _, dice) {

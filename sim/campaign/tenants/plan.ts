@@ -21,12 +21,13 @@ const EPISODES = [
   'blackout',
   'isolate',
   'vanish',
+  'lone',
 ] as const satisfies StepKind[];
 
 export type Episode = (typeof EPISODES)[number];
 
 /** The episodes that need today's release. They come last, with the draws of the first. */
-const LAST: readonly Episode[] = ['isolate', 'vanish'];
+const LAST: readonly Episode[] = ['isolate', 'vanish', 'lone'];
 
 /** The tenants at the start, which seeds take in turn. With 200, a deploy's joins exceed the connections that a member accepts. */
 const TENANTS = [40, 200, 100];

@@ -19,6 +19,7 @@ import { Member } from './member.ts';
  *   moves       a tenant's next member has its entries, whenever the last one left, and whatever fault or deploy came
  *               between. If that one forgot them beside a joiner, a warning may say that they are lost
  *   losses      while one host is lost at a time, no flushed write is lost, no delete is undone, and no join waits for long
+ *   absences    a keeper that stalls is replaced, and one that has missed a delete does not bring the entry back in silence
  *   wipes       a network that its last member forgot is empty for the next
  *   claims      the writer of a `create()` that loses is told once, also if it has left the network, and nobody else is
  *   leavers     no message with `afterWrites` waits for a member that has left its network
@@ -33,6 +34,7 @@ export const TENANT_PROMISES = [
   'parked',
   'moves',
   'losses',
+  'absences',
   'wipes',
   'claims',
   'leavers',
@@ -73,6 +75,10 @@ export class Platform {
     this.#programs = programs;
   }
 
+  get losesPackets(): boolean {
+    return this.#settings.lossRate > 0;
+  }
+
   count(what: string, times = 1): void {
     this.counts[what] = (this.counts[what] ?? 0) + times;
   }
@@ -104,11 +110,20 @@ export class Platform {
     );
   }
 
-  /** Kills a replica, and starts it again with its name and its disk. It is then on no tenant's network. */
   async restart(member: Member, downMs: number): Promise<Member> {
+    this.kill(member);
+    await this.world.sleep(downMs);
+    return this.revive(member);
+  }
+
+  /** Kills a replica that the seeds go on listing. */
+  kill(member: Member): void {
     this.members.splice(this.members.indexOf(member), 1);
     member.node.crash();
-    await this.world.sleep(downMs);
+  }
+
+  /** Starts a killed replica again with its name and its disk. It is then on no tenant's network. */
+  async revive(member: Member): Promise<Member> {
     const { release } = this.#use(member.release);
     return this.#run(
       await this.world.restart(member.node, { join: [SEEDS] }),
