@@ -20,9 +20,10 @@ export const tables: Command = {
     const session = await context.session();
     holdersOf(session);
     const survey = await context.clusterView.survey();
+    const keepers = answeredOf(survey).filter(({ status }) => status.kept !== null);
     const [counts, kept, differences] = await Promise.all([
       countTables(session.client, answeredOf(survey)),
-      countTables(session.client, answeredOf(survey), true),
+      countTables(session.client, keepers, true),
       findDifferences(session.client, survey),
     ]);
     const idle = kept.rows
