@@ -7,7 +7,7 @@ export interface KeeperHooks {
   asked(network: string, from: string, request: KeepRequest): boolean;
   /** Whether this node is about to drop its copy, so that nobody may count on it. */
   isGoing(network: string): boolean;
-  /** Whether this node has just asked a member to keep a network. It asks one now if that is due. */
+  /** Whether this node has just asked a member to keep a network. It asks one now if that is due, even in a deploy. */
   isRecruiting(network: string): boolean;
   /** Whether a keeper may store one more entry. */
   hasRoomFor(network: string, bytes: number): boolean;

@@ -224,6 +224,7 @@ export class Keepers implements KeeperHooks {
     if (attachments.memberCount(network) >= nodes.activeCount) return false;
     const own = attachments.held(network);
     if (own === undefined || !this.#mayAct || this.recruiter.isSettled(network)) return false;
+    this.recruiter.stopAwaitingDeploy(network);
     this.recruiter.review(own);
     return this.recruiter.isAsking(network);
   }

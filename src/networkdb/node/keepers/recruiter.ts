@@ -41,7 +41,7 @@ type Parts = Pick<Replication, 'confirmations' | 'frozen' | 'keeperWaits' | 'lin
 
 /** A member gets this long to answer and to show up as a holder, before the next is asked. */
 const ANSWER_MS = 1_000;
-/** A holder that may return from a stop, or start with this node, gets this long for that. So a deploy copies nothing. */
+/** A holder that may return from a stop, or start with this node, gets this long for that. So a deploy copies nothing, unless a flush needs the copy. */
 const DEPLOY_MS = 30_000;
 /** There is one such wait within this time, or a job that comes and goes would keep a network at one copy. */
 const DEPLOYS_APART_MS = 120_000;
@@ -68,6 +68,7 @@ interface Search {
   notBefore: number;
   /** When the last wait for a deploy began. */
   deployedAt: number;
+  deployEndsAt: number;
   pauseMs: number;
   hasLostHolder: boolean;
   /** Since when the network has had too few copies, although the cluster has a place for another. */
@@ -91,6 +92,7 @@ export class Recruiter {
       asking: null,
       notBefore: -Infinity,
       deployedAt: -Infinity,
+      deployEndsAt: -Infinity,
       pauseMs: 0,
       hasLostHolder: false,
       scarceSince: null,
@@ -128,7 +130,13 @@ export class Recruiter {
     const now = this.#parts.state.clock.now();
     if (now - search.deployedAt < DEPLOYS_APART_MS) return;
     search.deployedAt = now;
-    search.notBefore = Math.max(search.notBefore, now + DEPLOY_MS);
+    search.deployEndsAt = now + DEPLOY_MS;
+  }
+
+  /** Ends that wait. A write that is confirmed meanwhile would be on one host. */
+  stopAwaitingDeploy(network: string): void {
+    const search = this.#searches.get(network);
+    if (search !== undefined) search.deployEndsAt = -Infinity;
   }
 
   /** Call this when another holder has gone. @param mayReturn - whether a restart would make it a holder again */
@@ -176,7 +184,8 @@ export class Recruiter {
       (it) => isAlone || this.#hostOf(it) !== this.#hostOf(localName),
     );
     search.scarceSince = places.length === 0 ? null : (search.scarceSince ?? now);
-    if (now < search.notBefore) return this.#agenda.after(network, search.notBefore - now);
+    const dueAt = Math.max(search.notBefore, search.deployEndsAt);
+    if (now < dueAt) return this.#agenda.after(network, dueAt - now);
     const member = this.#nextOf(own, search, places);
     if (member !== undefined) return this.#recruit(network, search, member, false);
   }

@@ -142,6 +142,20 @@ slow('an idle network has two copies all through a deploy that gives new names',
   });
 });
 
+slow('a write that is flushed just after a holder has stopped outlasts its writer', async () => {
+  await withTenant(async (world, [writer, , second, joiner], held) => {
+    await second.db.joinNetwork('tenant');
+    await world.sleep(180_000);
+    await second.stop();
+    await world.sleep(5_000);
+    assert.deepEqual(keepersIn(world), [], 'a deploy without writes copies nothing');
+    policies(held).set('ingress', 'allow');
+    assert.equal((await held.flush()).holders.length, 1);
+    vanish(world, writer);
+    assert.equal(await ingressAt(joiner), 'allow');
+  });
+});
+
 slow('a job that comes and goes does not keep a network at one copy', async () => {
   await withTenant(async (world, [member]) => {
     await member.stop();
