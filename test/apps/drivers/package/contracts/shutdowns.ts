@@ -21,7 +21,7 @@ function busy(isEvent: boolean, kind: Kind) {
     return 'done';
   };
   const Pattern: MethodDecorator = isEvent
-    ? (EventPattern('work') as MethodDecorator)
+    ? EventPattern('work')
     : MessagePattern('work');
   const Intercept =
     kind === 'an interceptor'
