@@ -38,3 +38,4 @@ export type { SyncRounds } from './sync/sync-rounds.ts';
 export type { PeerSyncStats } from './sync/sync-stats.ts';
 export { OWN_LEAVE } from './spread/gossip/cluster-gossip.ts';
 export { chooseTimeUnit } from './v2/time-unit.ts';
+export { resendBesideRelease2 } from './spread/v2/blocked-packets.ts';

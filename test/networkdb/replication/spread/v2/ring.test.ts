@@ -73,3 +73,30 @@ slow('writes get past a cut between a member of 2.0 and one of today', needs('2.
       atMost(await timeOfWrite(world, replicas, writer), 250, 'ms');
   });
 });
+
+for (const [size, oldCount] of [
+  [2, 1],
+  [5, 1],
+  [5, 4],
+] as const)
+  slow(
+    `a writer without UDP reaches ${size - 1} others, of which ${oldCount} run 2.0`,
+    needs('2.0'),
+    async () => {
+      const { NetworkDB: Old } = await loadRelease('2.0');
+      await simulate({ seed: 1 }, async (world) => {
+        const replicas = await start(world, Old, size, (at) => at >= size - oldCount);
+        const [writer, ...others] = replicas as [Replica, ...Replica[]];
+        for (const { host } of others) world.cut(writer.host, host, 'both', 'packets');
+        for (const key of ['first', 'second']) {
+          writer.table.set(key, 'x');
+          await timeUntil(world, () => others.every(({ table }) => table.has(key)), 4_000);
+          assert.ok(
+            others.every(({ table }) => table.has(key)),
+            key,
+          );
+          await world.sleep(10_000);
+        }
+      });
+    },
+  );
