@@ -20,6 +20,8 @@ export interface Keeping {
   readonly whole: ReadonlySet<string>;
   /** Those that have one that is up to date. */
   readonly live: ReadonlySet<string>;
+  /** Those whose only copies are from tables files that may be old. */
+  readonly ofOldFiles: readonly string[];
 }
 
 /** Asks all members about the networks on which none is ready. */
@@ -61,6 +63,13 @@ export async function findKeepers(
     silent,
     whole: having(['live', 'unwitnessed', 'old', 'frozen']),
     live,
+    ofOldFiles: [
+      ...new Set(
+        lines.flatMap(({ isOldFile, network }) =>
+          isOldFile === true && !live.has(network) ? network : [],
+        ),
+      ),
+    ].sort(),
   };
 }
 
@@ -129,11 +138,13 @@ const readLine = field.shape<{
   keeps: string | null;
   entries: number;
   holder: string | null;
+  isOldFile: boolean | null;
 }>({
   network: field.text,
   keeps: field.optional(field.text),
   entries: field.number,
   holder: field.optional(field.text),
+  isOldFile: field.optional(field.flag),
 });
 
 const WIDTH = 16;

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 
 import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
 import { json } from '../../../src/networkdb/index.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { runCommand, settleFully, startCommand } from '../../support/command.ts';
 import { slow } from '../../support/slow.ts';
@@ -91,6 +92,42 @@ slow('export fails, and names the idle network whose holders are all silent', as
   const { exitCode, told } = await run(['export']);
   const gaps = told.filter((it) => it.includes('may have newer entries')).join();
   assert.deepEqual([exitCode, gaps.includes('acme'), gaps.includes('initech')], [1, true, false]);
+});
+
+slow('export and get do not take an old file for current, until the last one is back', async () => {
+  const cluster = new DbCluster();
+  const disks = [new MemoryFiles(), new MemoryFiles()];
+  const boot = async (at: number) => {
+    const options = { encryption: { keys: [KEY] }, tables: { file: '/tables' } };
+    return (await cluster.spawnDb(options, `10.1.0.${at + 1}`, { files: disks[at]! })).db.on(
+      'warning',
+      () => undefined,
+    );
+  };
+  const sleep = (ms: number): Promise<void> =>
+    settleFully(cluster, new Promise((resolve) => void cluster.clock.schedule(ms, resolve)));
+  const run = (...args: string[]) =>
+    runCommand(cluster, [...args, '--seed', '10.1.0.1', '--key-file', '-'], { input: KEY });
+  const [first, last] = [await boot(0), await boot(1)];
+  await settleFully(cluster, last.join(['10.1.0.1']));
+  const network = await settleFully(cluster, last.joinNetwork('acme'));
+  const settings = network.table('settings', json<string>(), { lifetime: 'network' });
+  settings.set('plan', 'free');
+  await sleep(3_000);
+  await settleFully(cluster, first.stop());
+  settings.set('plan', 'gold');
+  await settleFully(cluster, last.stop());
+
+  await boot(0);
+  const stale = await run('export');
+  assert.equal(stale.exitCode, 1);
+  assert.match(stale.told.join(), /acme: another host's tables file may have newer entries/);
+  assert.match((await run('get', 'acme', 'settings')).told.join(), /note: /);
+
+  await settleFully(cluster, (await boot(1)).join(['10.1.0.1']));
+  await sleep(10_000);
+  const { exitCode, output } = await run('export');
+  assert.deepEqual([exitCode, output.includes('gold')], [0, true]);
 });
 
 slow('status names a network that has too few copies', async () => {

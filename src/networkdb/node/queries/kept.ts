@@ -25,11 +25,18 @@ export function* keeperLines(
     if (isWanted(network)) engine.keepers.wake(network);
   for (const network of [...attachments.keptNetworks].filter(isWanted)) {
     const { keeps = 'fetching' } = attachments.own(network) ?? {};
-    yield { network, keeps, entries: replica.liveLasting(network) };
+    const isOldFile = hasOldFile(engine.state, network);
+    yield { network, keeps, entries: replica.liveLasting(network), isOldFile };
   }
   for (const network of [...engine.frozen.networks()].filter(isWanted))
     yield { network, keeps: 'frozen', entries: replica.liveLasting(network) };
   for (const line of replica.failureReports.idleHolders()) if (isWanted(line.network)) yield line;
+}
+
+/** Whether a kept copy is from a tables file that ended before or beside another, and has met no newer one. */
+function hasOldFile({ attachments, replica }: TableEngine['state'], network: string): boolean {
+  const { keeps, savedCopy } = attachments.own(network) ?? {};
+  return keeps === 'old' && (replica.fileMarks.doubtOf(network) ?? savedCopy ?? 0) !== 0;
 }
 
 /** Answers `restore`: this node becomes the keeper of a network that has no holder. @throws StateError if it has one */
@@ -80,6 +87,7 @@ export function* keptEntryLines(
     .map(({ liveCounts }) => liveCounts.get(table) ?? 0);
   const isDoubtful =
     keeps === 'fetching' ||
+    hasOldFile(state, network) ||
     (keeps !== 'live' && replica.failureReports.holders(network).length > 0);
   yield {
     isHere: true,
