@@ -25,10 +25,13 @@ slow('a fault in the decoder of writes is not counted as malformed traffic', asy
     const network = await writer.db.joinNetwork('shop');
     await reader.db.joinNetwork('shop');
     await world.sleep(1_000);
-    // Only fields of 128 bytes or more need this method.
-    t.mock.method(FieldReader.prototype, 'size', fault);
+    world.setLinks({ latencyMs: 50 });
     for (const length of [200, 20_000])
       network.table('t', utf8()).set(`${length}`, 'x'.repeat(length));
+    // The writer reads its own packet too, so the fault begins once that has left.
+    await world.sleep(20);
+    // Only fields of 128 bytes or more need this method.
+    t.mock.method(FieldReader.prototype, 'size', fault);
     await world.sleep(3_000);
     const refusals = refusalsOf(reader);
     assert.ok(refusals.includes('tables.dropped.internal'), refusals.join());
