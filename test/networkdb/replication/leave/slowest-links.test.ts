@@ -13,6 +13,7 @@ interface Shape {
   readonly count: number;
   readonly valueBytes: number;
   readonly bytesPerSecond?: number;
+  readonly suspicionMult?: number;
 }
 
 interface Scene {
@@ -30,7 +31,7 @@ const ONE_VALUE = { members: 2, count: 1, valueBytes: 500_000 };
 
 function scene(name: string, shape: Shape, run: (scene: Scene) => Promise<void>): void {
   const { members, count, valueBytes, bytesPerSecond = 12_500 } = shape;
-  const config = { compression: false };
+  const config = { compression: false, suspicion: { mult: shape.suspicionMult ?? 4 } };
   slow(name, async () => {
     await simulate(
       { seed: 1, nodes: members, config, network: { latencyMs: 10 } },
@@ -111,7 +112,7 @@ scene(
 
 scene(
   'a stop waits for a member that it has counted as failed behind its own burst',
-  { members: 2, count: 100, valueBytes: 1_000, bytesPerSecond: 3_500 },
+  { members: 2, count: 100, valueBytes: 1_000, bytesPerSecond: 3_500, suspicionMult: 1 },
   async ({ source, write, failed, delivers }) => {
     write();
     await delivers(3, () => source.node.db.stop());
