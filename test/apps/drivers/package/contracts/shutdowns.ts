@@ -20,9 +20,7 @@ function busy(isEvent: boolean, kind: Kind) {
     steps.push('saved');
     return 'done';
   };
-  const Pattern: MethodDecorator = isEvent
-    ? EventPattern('work')
-    : MessagePattern('work');
+  const Pattern: MethodDecorator = isEvent ? EventPattern('work') : MessagePattern('work');
   const Intercept =
     kind === 'an interceptor'
       ? UseInterceptors({ intercept: (_, next) => next.handle() })
