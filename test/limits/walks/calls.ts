@@ -176,7 +176,7 @@ export const CALLS: Walks = {
       },
     })),
   ],
-  'entries, presence and [kept ones](../use/networks.md#move-a-tenant) included': [
+  'entries, presence and [kept ones](../use/networks.md#two-copies) included': [
     joinerRefusing('maxEntries', 10),
     ...(['owned', 'lasting'] as const).map((kind): Walk => ({
       of: kind,
