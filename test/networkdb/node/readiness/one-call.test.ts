@@ -67,7 +67,7 @@ test('without a key and seeds it listens on loopback, and says so', (t) => {
   useEnvironment(t, {});
   const { notice, options } = planCluster({}, readClusterEnvironment());
   assert.equal(options.bindAddress, '127.0.0.1');
-  assert.match(notice ?? '', /CLUSTER_KEYS is not set/);
+  assert.match(notice ?? '', /CLUSTER_KEYS is not set, so only .* this machine .* listen\(\)/);
 });
 
 for (const [variables, message] of [
