@@ -30,6 +30,27 @@ const COMMON = [
   'gossip.intervalMs',
 ];
 
+/** The options inside the protocol, and those for a single odd set-up. The page only names them. */
+const RARE = {
+  '': [
+    'protocolVersion',
+    'delegateVersion',
+    'skipInboundLabelCheck',
+    'requireNodeNames',
+    'initialIncarnation',
+    'maxDirectPacketBytes',
+    'userMessageOrder',
+  ],
+  tables: ['route', 'bulkSyncTimeoutMs', 'oversize'],
+  encryption: ['keyLogFile'],
+  probe: ['indirectChecks', 'streamFallback', 'nacks'],
+  suspicion: ['maxTimeoutMult', 'buddySystem', 'secondChance'],
+  awareness: ['maxMult', 'loopHealth'],
+  gossip: ['prompt', 'toTheDeadMs', 'userBroadcastShare'],
+  dns: ['tcp', 'tcpFirst', 'configPath', 'tcpTimeoutMs', 'timeoutMs'],
+  runtime: ['clock', 'random', 'entropy', 'transport', 'resolver', 'logger'],
+};
+
 const INTRO = `# Options
 
 <!-- Generated from the doc comments by npm run docs -- --options. -->
@@ -38,7 +59,16 @@ const INTRO = `# Options
 \`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
 \`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](../use/starting.md), and also takes
 \`seeds\`, \`waitForReady\`, \`timeoutMs\` and \`signal\`. [Tuning](../run/tuning.md) says which option to
-change for which goal. A _claim_ says that a member is alive, suspect or dead. In a _push/pull_, two members exchange their member lists.`;
+change for which goal.`;
+
+const RARE_INTRO = `## Rarely needed
+
+Your editor and the API reference describe these, under the type \`NetworkDBOptions\`:`;
+
+/** `test/limits/limits.test.ts` checks that the page of limits names each of them. */
+const LIMITS = '## limits\n\n[Limits](limits.md) has these options, and says what happens at each.';
+
+const pathOf = (group, name) => (group === '' ? name : `${group}.${name}`);
 
 /** A doc comment as Markdown, with the names that it links to as code. */
 function prose(parts) {
@@ -70,7 +100,7 @@ function readOptions() {
     for (const option of type.getProperties()) {
       const tags = option.getJsDocTags(checker);
       if (tags.some(({ name }) => name === 'internal')) continue;
-      const path = group === '' ? option.name : `${group}.${option.name}`;
+      const path = pathOf(group, option.name);
       const value = checker.getNonNullableType(checker.getTypeOfSymbol(option));
       const text = prose(option.getDocumentationComment(checker));
       const tag = (wanted) => prose(tags.find(({ name }) => name === wanted)?.text);
@@ -103,15 +133,23 @@ function entry({ path, shown, byDefault, text }) {
 async function optionsPage() {
   const { sections, problems } = readOptions();
   const all = new Map([...sections.values()].flatMap(({ options }) => [...options]));
-  problems.push(...COMMON.filter((path) => !all.has(path)).map((path) => `${path} is no option`));
+  const rare = Object.entries(RARE).flatMap(([group, names]) =>
+    names.map((name) => pathOf(group, name)),
+  );
+  problems.push(
+    ...[...COMMON, ...rare].filter((path) => !all.has(path)).map((path) => `${path} is no option`),
+  );
   const parts = [
     INTRO,
     `Most services need only these:\n${COMMON.map(linkTo).join(',\n')}.`,
-    ...[...sections].flatMap(([group, { intro, options }]) => [
-      `## ${group === '' ? 'General' : group}`,
-      intro,
-      ...[...options.values()].map(entry),
-    ]),
+    ...[...sections].flatMap(([group, { intro, options }]) => {
+      if (group === 'limits') return [LIMITS];
+      const described = [...options.values()].filter(({ path }) => !rare.includes(path));
+      if (described.length === 0) return [];
+      return [`## ${group === '' ? 'General' : group}`, intro, ...described.map(entry)];
+    }),
+    RARE_INTRO,
+    rare.map((path) => `\`${path}\``).join(', '),
   ];
   const style = JSON.parse(readFileSync('.oxfmtrc.json', 'utf8'));
   const { code, errors } = await format(PAGE, parts.join('\n\n'), style);
