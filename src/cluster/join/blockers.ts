@@ -4,9 +4,10 @@ import { isV6 } from '../../memberlist/index.ts';
 import type { DoubtfulListener } from './moved-seeds.ts';
 
 /*
- * The reasons why a node must not start a cluster of its own yet, and their words. Each kind is a row of the table under
- * "The first member" in `docs/reference/readiness.md`. `seed-blockers.ts` and `bootstrap-blockers.ts` find them, and
- * `networkdb/node/readiness/seed-wait.ts` says how long each holds a member up.
+ * The reasons why a node must not start a cluster of its own yet, and their words. Each kind is a row of a table under
+ * "The first member" in `docs/reference/readiness.md`, or "Standing" in `docs/internals/algorithms.md`.
+ * `seed-blockers.ts` and `bootstrap-blockers.ts` find them, and `networkdb/node/readiness/seed-wait.ts` says how
+ * long each holds a member up.
  */
 
 /** A sign that a cluster may already exist, although this node has not found it. */

@@ -34,7 +34,7 @@ const LONE_WAIT_MS = 4_000;
 const IGNORE =
   "to start without the cluster's tables, set silentSeeds or NETWORKDB_SILENT_SEEDS to 'ignore'";
 
-/** The longest wait for a blocker: the table under "The first member" in `docs/reference/readiness.md`. */
+/** The longest wait for a blocker: the tables that `cluster/join/blockers.ts` names. */
 function limitOf(blocker: BootstrapBlocker, patience: Patience): number {
   const { dnsCacheMs, hasSavedCopy, silentSeeds } = patience;
   if (silentSeeds === 'ignore') return mayStemFromDnsCache(blocker) ? dnsCacheMs : 0;
