@@ -309,9 +309,9 @@ function noiseEnds(value: Sealing) {
     entropy,
   );
   const dialler = streams.dial(false, () => undefined);
-  const handshake = [dialler.hello];
+  const handshake = [dialler.hello()];
   const acceptor = streams.accept((reply) => handshake.push(reply));
-  acceptor.opener.push(dialler.hello);
+  acceptor.opener.push(dialler.hello());
   dialler.opener.push(handshake[1] as Uint8Array);
   return { dialler, acceptor, handshake: joined(handshake) };
 }

@@ -218,7 +218,7 @@ export class RawPeer {
       },
     );
     if (noise === undefined) send();
-    else connection.write(noise.hello);
+    else connection.write(noise.hello());
     return connection;
   }
 

@@ -55,7 +55,7 @@ export class KeyStreamCodec {
     onReply: (reply: Uint8Array) => void,
   ): KeyStreamReader {
     const handshake = this.#handshakes.dial(key, PADDING);
-    write(concatBytes([HEADER, handshake.hello]));
+    write(concatBytes([HEADER, handshake.hello()]));
     return readerOf(function* (queue) {
       if ((yield* queue.read(1))[0] !== ACCEPTED) throw keyMismatchError('stream', { keys: 1 });
       const { opener, sealer } = yield* handshake.readReply(queue);

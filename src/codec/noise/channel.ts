@@ -5,7 +5,7 @@ import { copyBytes, NO_BYTES } from '../bytes/bytes.ts';
 import type { EntropySource } from '../envelope.ts';
 import { keyMismatchError, malformedError } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import type { Split, SymmetricState } from './handshake.ts';
+import type { Initiated, Split, SymmetricState } from './handshake.ts';
 import {
   HANDSHAKE_OVERHEAD_BYTES,
   initiate,
@@ -48,16 +48,23 @@ export class Handshakes {
     this.#entropy = entropy;
   }
 
-  /** Returns the dialler's message, and the parser of the reply, which throws CodecError or CryptoError. */
+  /**
+   * Returns the maker of the dialler's message, and the parser of the reply, which throws CodecError or CryptoError. The
+   * key pair is computed at the first call of either, so a dial that never connects need not pay for it.
+   */
   dial(
     key: RingKey | null,
     payload: Uint8Array,
-  ): { readonly hello: Uint8Array; readReply(queue: ByteQueue): Parser<Channel> } {
-    const begun = initiate(this.#startOf(key), this.#ephemeral(), payload);
+  ): { hello(): Uint8Array; readReply(queue: ByteQueue): Parser<Channel> } {
+    const start = this.#startOf(key);
+    const ephemeral = this.#ephemeral();
+    let begun: Initiated | undefined;
+    const begin = (): Initiated => (begun ??= initiate(start, ephemeral, payload));
     return {
-      hello: withLength(begun.message),
+      hello: () => withLength(begin().message),
       *readReply(queue) {
-        const done = begun.finish(yield* readMessage(queue));
+        const reply = yield* readMessage(queue);
+        const done = begin().finish(reply);
         if (done === null) throw keyMismatchError('stream', { keys: 1 });
         return channelOf(done, key, done.payload);
       },

@@ -44,8 +44,15 @@ export function startState(prologue: Uint8Array, psk: Uint8Array): SymmetricStat
   return mixHash({ ck: output(0), h, k: output(2) }, output(1));
 }
 
+/** A handshake that waits for the responder. */
+export interface Initiated {
+  readonly message: Uint8Array;
+  /** Reads the responder's message, and returns null unless that is authentic. */
+  finish(reply: Uint8Array): (Split & { readonly payload: Uint8Array }) | null;
+}
+
 /**
- * Writes the initiator's message. `finish` reads the responder's, and returns null unless that is authentic.
+ * Writes the initiator's message.
  *
  * @param ephemeral - 32 random bytes, never used again
  */
@@ -53,10 +60,7 @@ export function initiate(
   start: SymmetricState,
   ephemeral: Uint8Array,
   payload: Uint8Array,
-): {
-  readonly message: Uint8Array;
-  finish(reply: Uint8Array): (Split & { readonly payload: Uint8Array }) | null;
-} {
+): Initiated {
   const e = keyPairOf(ephemeral);
   const sent = encryptAndHash(mixEphemeral(start, e.publicKey), payload);
   return {

@@ -117,10 +117,10 @@ function noiseTargets(): FuzzTarget[] {
     const dialler = noise.dial(false, ignore);
     let reply: Uint8Array = new Uint8Array(0);
     const acceptor = noise.accept((bytes) => (reply = bytes));
-    acceptor.opener.push(dialler.hello);
+    acceptor.opener.push(dialler.hello());
     dialler.opener.push(reply);
     return {
-      request: joined([dialler.hello, sealAll(dialler.sealer, plaintext)]),
+      request: joined([dialler.hello(), sealAll(dialler.sealer, plaintext)]),
       reply: joined([reply, sealAll(acceptor.sealer, plaintext)]),
     };
   });
