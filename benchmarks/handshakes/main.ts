@@ -21,7 +21,10 @@ const JOBS = [
 ] as const;
 
 /** @returns the median of the job's repeats in a new process */
-async function measure(build: string, { job, members, repeats }: (typeof JOBS)[number]): Promise<number | null> {
+async function measure(
+  build: string,
+  { job, members, repeats }: (typeof JOBS)[number],
+): Promise<number | null> {
   const worker = Child.node<never, number[]>(WORKER, [build, job, `${members}`, `${repeats}`]);
   try {
     return medianOrNull(await worker.next(undefined, LIMIT_MS));

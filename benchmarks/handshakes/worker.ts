@@ -35,7 +35,7 @@ async function timeStart(seed: NetworkDB): Promise<number> {
 
 async function timeRotation(db: NetworkDB): Promise<number> {
   const startedAt = performance.now();
-  const { missing } = await db.rotateKey({ revoke: true });
+  const { missing } = await db.rotateKey({ key: randomBytes(32), revoke: true });
   if (missing.length > 0) throw new Error('the rotation has missed members');
   return performance.now() - startedAt;
 }
@@ -45,7 +45,8 @@ const cluster = [first];
 while (cluster.length < Number(members)) cluster.push(await start(first));
 for (const db of cluster) {
   await db.waitForMembers(cluster.length);
-  if (job === 'start') (await db.joinNetwork(NETWORK)).table('hosts', release.utf8()).set(db.name, HOST);
+  if (job === 'start')
+    (await db.joinNetwork(NETWORK)).table('hosts', release.utf8()).set(db.name, HOST);
 }
 const times: number[] = [];
 while (times.length < Number(repeats)) {
