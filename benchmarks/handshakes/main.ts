@@ -24,10 +24,10 @@ const JOBS = [
 async function measure(
   build: string,
   { job, members, repeats }: (typeof JOBS)[number],
-): Promise<number | null> {
+): Promise<number> {
   const worker = Child.node<never, number[]>(WORKER, [build, job, `${members}`, `${repeats}`]);
   try {
-    return medianOrNull(await worker.next(undefined, LIMIT_MS));
+    return medianOrNull(await worker.next(undefined, LIMIT_MS)) ?? NaN;
   } finally {
     await worker.stop('SIGKILL');
   }
