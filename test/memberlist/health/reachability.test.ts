@@ -76,7 +76,7 @@ for (const [size, minutes, options] of [
   [1, 60, {}],
   [2, smallOr(30, 240), {}],
   [2, smallOr(30, 60), { wire: 'memberlist' }],
-  [5, smallOr(20, 60), {}],
+  [5, smallOr(6, 60), {}],
   [smallOr(12, 30), 10, {}],
 ] satisfies [number, number, MemberlistOptions][]) {
   const wire = (options as MemberlistOptions).wire ?? 'protobuf';
@@ -126,7 +126,7 @@ slow('a forwarded address causes a warning only after the forwarding stops', asy
   const hidden = await cluster.spawn({ advertiseAddress: '10.9.9.9' });
   const { told } = listen(cluster.nodes);
   await cluster.settle(hidden.member.join(['10.0.0.1']));
-  cluster.runFor(60 * MINUTE);
+  cluster.runFor(smallOr(20, 60) * MINUTE);
   assert.deepEqual(told, []);
   assert.equal(cluster.nodes[0]?.member.memberCount, 4);
   await end();

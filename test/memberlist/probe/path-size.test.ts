@@ -157,7 +157,7 @@ describe('a path that drops full packets', () => {
     for (const lossRate of smallOr([0.3], [0.05, 0.3])) {
       const cluster = new MemberCluster({ lossRate, jitterMs: 50 });
       const { nodes, warnings } = await start(cluster, 5, { suspicion: { mult: 10 } });
-      for (let minute = 0; minute < 15; minute += 1) {
+      for (let minute = 0; minute < smallOr(5, 15); minute += 1) {
         for (const node of nodes) sendLarge(node, nodes[0]!);
         nodes[minute % 5]!.runtime.pause(2_000);
         cluster.runFor(60_000);

@@ -7,7 +7,7 @@ import type { Network } from '../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { quickOr, slow } from '../../support/slow.ts';
+import { slow, smallOr } from '../../support/slow.ts';
 import { joinAll } from '../node/readiness/replicas.ts';
 
 const AT_ONCE = { waitForSync: false } as const;
@@ -38,7 +38,7 @@ slow('a late copy does not restore an entry whose owner has left and joined agai
     const seen = readers.map(changesOf);
     world.setLinks({ reorderRate: 0.5, reorderMs: 200 });
     let network = first!;
-    for (let stay = 0; stay < quickOr(12, 100); stay += 1) {
+    for (let stay = 0; stay < smallOr(20, 100); stay += 1) {
       tableOf(network).set(`k${stay}`, 'v');
       await world.sleep(250);
       network.leave();

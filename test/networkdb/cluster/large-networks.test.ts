@@ -5,7 +5,7 @@ import type { JoinClusterOptions } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import type { Pod } from '../../../testkit/service-fleet.ts';
 import { ServiceFleet } from '../../../testkit/service-fleet.ts';
-import { fullOnly, slow } from '../../support/slow.ts';
+import { fullOnly, slow, smallOr } from '../../support/slow.ts';
 
 async function withFleet<Result>(
   size: number,
@@ -38,9 +38,11 @@ async function dialsOf({ sent }: Pod, act: () => Promise<unknown>): Promise<numb
   return sent.dials - dials;
 }
 
+const SIZES = smallOr([35], [35, 50]);
+
 // @shows saving-27
 slow(
-  'a start, a flush and a stop open as few connections among 50 members as among 35',
+  `a start, a flush and a stop open the same few connections among ${SIZES.join(' and ')} members`,
   async () => {
     const play = async (fleet: ServiceFleet) => {
       const start = await dialsOfStart(fleet);
@@ -52,17 +54,17 @@ slow(
       assert.deepEqual([fleet.warnings, fleet.failed], [[], []]);
       return { start, flush, stop };
     };
-    const [small, large] = [await withFleet(35, play), await withFleet(50, play)];
+    const plays = await Array.fromAsync(SIZES, (size) => withFleet(size, play));
     for (const event of ['start', 'flush', 'stop'] as const) {
-      const counts = `${event}: ${small[event]} and ${large[event]} dials`;
-      assert.ok(large[event] <= small[event] + 4, counts);
-      assert.ok(large[event] <= (event === 'start' ? 24 : 4), counts);
+      const counts = plays.map((dials) => dials[event]);
+      const bound = Math.min(counts[0]! + 4, event === 'start' ? 24 : 4);
+      assert.ok(counts.at(-1)! <= bound, `${event}: ${counts.join(' and ')} dials`);
     }
   },
 );
 
 slow('a start opens few connections whatever its options, and beside loss, pauses and writes', () =>
-  withFleet(90, async (fleet) => {
+  withFleet(smallOr(40, 90), async (fleet) => {
     const { world } = fleet;
     const dials: Record<string, number> = {};
     dials['waits for seeds'] = await dialsOfStart(fleet, { silentSeeds: 'wait' });
@@ -72,10 +74,10 @@ slow('a start opens few connections whatever its options, and beside loss, pause
     dials['loss'] = await dialsOfStart(fleet);
     world.setLinks({ lossRate: 0 });
 
-    for (const { process } of fleet.pods.slice(20, 60)) process.pause(150);
+    for (const { process } of fleet.pods.slice(...smallOr([9, 27], [20, 60]))) process.pause(150);
     dials['late answers'] = await dialsOfStart(fleet);
 
-    for (const everyMs of [50, 10]) {
+    for (const everyMs of smallOr([50], [50, 10])) {
       const write = (): void => fleet.pick().settings.set('setting-0', `${world.now}`);
       const stopWrites = (fleet.pods[0] as Pod).process.every(everyMs, write);
       await world.sleep(995);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { json, utf8 } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { quickOr, slow } from '../../../support/slow.ts';
+import { slow, smallOr } from '../../../support/slow.ts';
 
 /** A member that reads a channel, and notes the senders whose messages it may have missed. */
 async function reader(node: SimNode, network = 'shop') {
@@ -108,9 +108,9 @@ slow('a crash loop is reported once a minute, and its last crash too', async () 
 });
 
 slow('a deploy that replaces several publishing members at a time reports no loss', async () => {
-  await withReaders(quickOr(8, 40), async (first, world) => {
+  await withReaders(40, async (first, world) => {
     const all = [...first];
-    for (let at = 0; at < first.length; at += 4) {
+    for (let at = 0; at < smallOr(8, first.length); at += 4) {
       const stops = first.slice(at, at + 4).map(async ({ channel, node }) => {
         await channel.publish('last');
         await node.db.stop();

@@ -25,8 +25,8 @@ function numbersOn(channel: Channel<Uint8Array>): number[] {
 }
 
 /** Publishes a mebibyte every 25 ms, and requires that no call takes time. */
-async function flood(world: World, channel: Channel<Uint8Array>): Promise<void> {
-  for (let number = 0; number < COUNT; number += 1) {
+async function flood(world: World, channel: Channel<Uint8Array>, count = COUNT): Promise<void> {
+  for (let number = 0; number < count; number += 1) {
     const since = world.now;
     await channel.publish(new Uint8Array(MIB).fill(number, 0, 1));
     assert.ok(world.now - since < 1, `message ${number} waited`);
@@ -37,25 +37,39 @@ async function flood(world: World, channel: Channel<Uint8Array>): Promise<void> 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
 
 // @shows messages-11
-test('a frozen receiver delays no call, loses only this channel, and both sides are told', async () => {
-  await simulate({ seed: 1, nodes: 3 }, async (world) => {
-    const [a, b, c] = await talkers(world);
-    const [healthy, frozen] = ['n2', 'n3'].map((name) => numbersOn(feedOf(world, name)));
-    world.node('n3').pause(2_500);
-    await flood(world, feedOf(world, 'n1'));
-    await a!.channel.publish('other channel');
-    await world.sleep(3_000);
-    assert.deepEqual([healthy, b!.lost], [upTo(COUNT), []]);
-    assert.deepEqual([frozen, c!.heard], [upTo(32), ['n1: other channel']]);
-    const full = { from: 'n1', to: 'n3', reason: 'full' };
-    // Drops went on for 1.2 s: one report at their start, one a second later, and one after their end.
-    assert.deepEqual(a!.lost, [full, full, full]);
-    assert.deepEqual(c!.lost.at(-1), { ...full, reason: 'missed' });
-    await feedOf(world, 'n1').publish(Uint8Array.of(99));
-    await world.sleep(100);
-    assert.equal(frozen!.at(-1), 99);
+test('a frozen receiver delays no call, also when its queue is full', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [sender] = await talkers(world);
+    numbersOn(feedOf(world, 'n2'));
+    world.node('n2').pause(2_500);
+    await flood(world, feedOf(world, 'n1'), 34);
+    assert.deepEqual(sender!.lost, [{ from: 'n1', to: 'n2', reason: 'full' }]);
   });
 });
+
+// @shows messages-11
+slow(
+  'a frozen receiver delays no call, loses only this channel, and both sides are told',
+  async () => {
+    await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      const [a, b, c] = await talkers(world);
+      const [healthy, frozen] = ['n2', 'n3'].map((name) => numbersOn(feedOf(world, name)));
+      world.node('n3').pause(2_500);
+      await flood(world, feedOf(world, 'n1'));
+      await a!.channel.publish('other channel');
+      await world.sleep(3_000);
+      assert.deepEqual([healthy, b!.lost], [upTo(COUNT), []]);
+      assert.deepEqual([frozen, c!.heard], [upTo(32), ['n1: other channel']]);
+      const full = { from: 'n1', to: 'n3', reason: 'full' };
+      // Drops went on for 1.2 s: one report at their start, one a second later, and one after their end.
+      assert.deepEqual(a!.lost, [full, full, full]);
+      assert.deepEqual(c!.lost.at(-1), { ...full, reason: 'missed' });
+      await feedOf(world, 'n1').publish(Uint8Array.of(99));
+      await world.sleep(100);
+      assert.equal(frozen!.at(-1), 99);
+    });
+  },
+);
 
 slow("a slow watch on the sender's own node loses messages, and stays open", async () => {
   await simulate({ nodes: 1 }, async (world) => {

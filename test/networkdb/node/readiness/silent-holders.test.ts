@@ -9,7 +9,7 @@ import { simulate } from '../../../../src/simulator/index.ts';
 import { programOf } from '../../../../testkit/released-program.ts';
 import { LAST_RELEASE } from '../../../../testkit/released.ts';
 import { needs } from '../../../support/releases.ts';
-import { slow, smallOr } from '../../../support/slow.ts';
+import { fullOnly, slow, smallOr } from '../../../support/slow.ts';
 
 const DAY_MS = 86_400_000;
 /** Otherwise a keeper would answer for the silent holder. */
@@ -162,7 +162,7 @@ slow('a process that has started since the failure waits too', async () => {
   await withSilentHolder(async (world) => waitsAndGetsPolicy(world, await world.spawn()));
 });
 
-slow('the only holder is remembered for over a day, whether or not a join waits', async () => {
+fullOnly('the only holder is remembered for over a day, whether or not a join waits', async () => {
   await withSilentHolder(async (world, next) => {
     await world.node('n1').db.stop();
     const later = await world.spawn();

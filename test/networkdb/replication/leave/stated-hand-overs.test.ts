@@ -6,7 +6,7 @@ import type { Network } from '../../../../src/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
-import { firstAndLast, slow } from '../../../support/slow.ts';
+import { firstAndLast, quickOr, slow } from '../../../support/slow.ts';
 
 const AT_ONCE = { waitForSync: false } as const;
 /** More than one item of a hand-over carries. */
@@ -32,7 +32,7 @@ async function holderAndJoiners(world: World): Promise<[Network, ...Network[]]> 
 
 // @shows joins-21
 test('neither a joiner nor the last holder is ready without the entries if that one leaves and joins again at once', async () => {
-  for (const latencyMs of firstAndLast([1, 5, 20, 60])) {
+  for (const latencyMs of quickOr([1], firstAndLast([1, 5, 20, 60]))) {
     for (const nodes of [2, 3]) {
       await simulate({ nodes, network: { latencyMs } }, async (world) => {
         const [held, ...joiners] = await holderAndJoiners(world);
