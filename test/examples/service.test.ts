@@ -34,23 +34,32 @@ async function assertConfirmed({ replicas }: Service, value: string): Promise<vo
   );
 }
 
-test('the service refuses a bad name, a value that is too large or not UTF-8, and other methods', async () => {
-  await withService(1, async ({ replicas: [replica] }) => {
-    assert.ok(replica);
-    const largest = 'é'.repeat(32 * 1024);
-    assert.equal((await replica.put('/note', largest)).status, 200);
-    assert.equal((await replica.put('/note', `${largest}x`)).status, 413);
-    assert.equal((await replica.put('/note', Buffer.from('café', 'latin1'))).status, 400);
-    assert.equal((await replica.request('DELETE', '/note')).status, 405);
-    assert.equal((await replica.get('/note?fresh')).body, largest);
+slow(
+  'the service refuses a bad name, a value that is too large or not UTF-8, and other methods',
+  async () => {
+    await withService(1, async ({ replicas: [replica] }) => {
+      assert.ok(replica);
+      const largest = 'é'.repeat(32 * 1024);
+      assert.equal((await replica.put('/note', largest)).status, 200);
+      assert.equal((await replica.put('/note', `${largest}x`)).status, 413);
+      assert.equal((await replica.put('/note', Buffer.from('café', 'latin1'))).status, 400);
+      assert.equal((await replica.request('DELETE', '/note')).status, 405);
+      assert.equal((await replica.get('/note?fresh')).body, largest);
 
-    assert.equal((await replica.put(`/${'a'.repeat(200)}`, 'x')).status, 200);
-    for (const path of ['/', '/a/b', '/%3Cb%3E', `/${'a'.repeat(201)}`, `/${'a'.repeat(2_000)}`]) {
-      assert.equal((await replica.put(path, 'x')).status, 400, path);
-      assert.equal((await replica.get(path)).status, 400, path);
-    }
-  });
-});
+      assert.equal((await replica.put(`/${'a'.repeat(200)}`, 'x')).status, 200);
+      for (const path of [
+        '/',
+        '/a/b',
+        '/%3Cb%3E',
+        `/${'a'.repeat(201)}`,
+        `/${'a'.repeat(2_000)}`,
+      ]) {
+        assert.equal((await replica.put(path, 'x')).status, 400, path);
+        assert.equal((await replica.get(path)).status, 400, path);
+      }
+    });
+  },
+);
 
 test('the service returns a stored script as plain text, which a browser does not run', async () => {
   await withService(1, async ({ replicas: [replica] }) => {

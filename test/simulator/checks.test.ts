@@ -193,7 +193,7 @@ test('the bound grows with every interval that it waits for', () => {
   assert.ok(base < 600_000, `${base}`);
 });
 
-test('a cut link prevents convergence until it is restored', async () => {
+slow('a cut link prevents convergence until it is restored', async () => {
   await simulate({ seed: 10, nodes: 3, checks: true }, async (world) => {
     world.cut('n1', 'n2', 'oneWay', 'packets');
     await assert.rejects(world.converge({ withinMs: 500 }), (error: unknown) => {

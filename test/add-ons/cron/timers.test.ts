@@ -128,7 +128,7 @@ slow('a backup keeps the rhythm of a runner that is gone', async () => {
   });
 });
 
-test('a late run does not suppress the next punctual one, even if it is the first', async () => {
+slow('a late run does not suppress the next punctual one, even if it is the first', async () => {
   for (const punctualRuns of [0, 2]) {
     await simulate({ seed: 1, nodes: 1 }, async (world) => {
       const [job, node] = [new Job(world), world.node('n1')];
@@ -224,7 +224,7 @@ slow('a reservation passes a backlog of writes to other tables', async () => {
   });
 });
 
-test('a single call does not wait long for the next run of a daily task', async () => {
+slow('a single call does not wait long for the next run of a daily task', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await Promise.all(
       world.nodes.map(async ({ db }) => cronCoordinator(await db.joinNetwork('jobs'))),

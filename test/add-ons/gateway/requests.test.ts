@@ -38,7 +38,7 @@ test('an answer that JSON cannot represent fails the request', async () => {
   });
 });
 
-test('an agent may send a request while it downloads its first snapshot', async (t) => {
+slow('an agent may send a request while it downloads its first snapshot', async (t) => {
   await simulate({ nodes: 1 }, async (world) => {
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
     for (let at = 0; at < 400; at += 1) table.set(`k${at}`, 'x'.repeat(800));
@@ -96,7 +96,7 @@ slow('drain waits for a hanging request only until it times out', async () => {
   });
 });
 
-test('an answer above 256 KiB fails the request, whether local or relayed', async () => {
+slow('an answer above 256 KiB fails the request, whether local or relayed', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const fleet = new SimFleet(world, { leader, onRequest: (_, size) => 'x'.repeat(Number(size)) });
     for (const node of world.nodes) await fleet.serve(node);

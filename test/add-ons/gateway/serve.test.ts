@@ -96,7 +96,7 @@ const hello = (fields: object = {}): string => {
   return JSON.stringify({ hello: { token: `${SECRET}x`, session: 's', dial: 1, ...fields } });
 };
 
-test('malformed messages are refused with a code', async (t) => {
+slow('malformed messages are refused with a code', async (t) => {
   const { gateway, url } = await start(t);
   const message = '4400 ERR_AGENT_MESSAGE';
   assert.equal(await closeOf(url, 'no JSON'), message);

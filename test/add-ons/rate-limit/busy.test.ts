@@ -30,16 +30,19 @@ async function withPair(scenario: Scenario): Promise<void> {
   });
 }
 
-test("a busy member's hits count elsewhere within a batch, also for a first refund or a lower limit", async () => {
-  await withPair(async (a, b, world) => {
-    for (const key of ['ann', 'ann', 'bob']) a.consume(key, 100);
-    await world.sleep(SOON_MS);
-    assert.equal(b.consume('ann', 2).isAllowed, false);
-    b.refund('bob');
-    await world.sleep(SOON_MS);
-    assert.equal(a.get('bob'), 0);
-  });
-});
+slow(
+  "a busy member's hits count elsewhere within a batch, also for a first refund or a lower limit",
+  async () => {
+    await withPair(async (a, b, world) => {
+      for (const key of ['ann', 'ann', 'bob']) a.consume(key, 100);
+      await world.sleep(SOON_MS);
+      assert.equal(b.consume('ann', 2).isAllowed, false);
+      b.refund('bob');
+      await world.sleep(SOON_MS);
+      assert.equal(a.get('bob'), 0);
+    });
+  },
+);
 
 test('a refund that overtakes a lone hit takes it back, and no later one', async () => {
   await withPair(async (a, b, world) => {

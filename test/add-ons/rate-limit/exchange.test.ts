@@ -19,17 +19,20 @@ slow('a limiter asks a member whose news has gaps, at most once a second', async
   });
 });
 
-test('a limiter drops the hits of an ended window, and asks again for those with a wrong date', async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const { limiter, peer } = await limiterAndPeer(world);
-    const rows = [['ann', 0, 'scripted', 5, 0]] as const;
-    peer.say({ seq: 1, rows, time: Math.floor(world.date) - HOUR.windowMs });
-    assert.deepEqual(await peer.hear(), []);
-    peer.say({ seq: 2, rows, time: Math.floor(world.date) + 5 * HOUR.windowMs });
-    assert.deepEqual(kindsOf(await peer.hear()), ['ask']);
-    assert.equal(limiter.get('ann'), 0);
-  });
-});
+slow(
+  'a limiter drops the hits of an ended window, and asks again for those with a wrong date',
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const { limiter, peer } = await limiterAndPeer(world);
+      const rows = [['ann', 0, 'scripted', 5, 0]] as const;
+      peer.say({ seq: 1, rows, time: Math.floor(world.date) - HOUR.windowMs });
+      assert.deepEqual(await peer.hear(), []);
+      peer.say({ seq: 2, rows, time: Math.floor(world.date) + 5 * HOUR.windowMs });
+      assert.deepEqual(kindsOf(await peer.hear()), ['ask']);
+      assert.equal(limiter.get('ann'), 0);
+    });
+  },
+);
 
 test('a limiter asks a member that appears later, and only once', async () => {
   await simulate({ nodes: 1 }, async (world) => {

@@ -192,20 +192,23 @@ test('a success that overlapped a refusal in the next window is taken back at on
   });
 });
 
-test("taking back a hit of the previous window leaves another member's hit in this one", async () => {
-  await simulate({ nodes: 2 }, async (world) => {
-    const store = await storeOf(world, { limit: 3, skipSuccessfulRequests: true });
-    const other = await limiterOn(world.node('n2').db, SLIDING);
-    store.increment('ann');
-    await world.sleep(other.remainingMs + 100);
-    other.hit('ann');
-    await world.sleep(100);
-    store.decrement('ann');
-    // By now a hit of the previous window would weigh nothing.
-    await world.sleep(other.remainingMs - 100);
-    assert.equal(other.get('ann'), 1);
-  });
-});
+slow(
+  "taking back a hit of the previous window leaves another member's hit in this one",
+  async () => {
+    await simulate({ nodes: 2 }, async (world) => {
+      const store = await storeOf(world, { limit: 3, skipSuccessfulRequests: true });
+      const other = await limiterOn(world.node('n2').db, SLIDING);
+      store.increment('ann');
+      await world.sleep(other.remainingMs + 100);
+      other.hit('ann');
+      await world.sleep(100);
+      store.decrement('ann');
+      // By now a hit of the previous window would weigh nothing.
+      await world.sleep(other.remainingMs - 100);
+      assert.equal(other.get('ann'), 1);
+    });
+  },
+);
 
 test("refused hits still count after their window's end, until their client may retry", async () => {
   await simulate({ nodes: 1 }, async (world) => {

@@ -55,17 +55,20 @@ test('a call of a member that is still joining says so', () =>
     );
   }));
 
-test('an instance that has returned from a failure is still there to fail open a minute later', () =>
-  withFleet({ gateways: 0, backends: 2 }, async ({ world, backend: reader, backends }) => {
-    await world.spawn();
-    const { name, node, orders } = backends[1]!;
-    node.pause(15_000);
-    await world.sleep(20_000);
-    orders.register({ name }, { check: () => false });
-    await world.sleep(60_000);
-    await reader.orders.withdraw();
-    assert.deepEqual(await called(reader.orders), [name]);
-  }));
+slow(
+  'an instance that has returned from a failure is still there to fail open a minute later',
+  () =>
+    withFleet({ gateways: 0, backends: 2 }, async ({ world, backend: reader, backends }) => {
+      await world.spawn();
+      const { name, node, orders } = backends[1]!;
+      node.pause(15_000);
+      await world.sleep(20_000);
+      orders.register({ name }, { check: () => false });
+      await world.sleep(60_000);
+      await reader.orders.withdraw();
+      assert.deepEqual(await called(reader.orders), [name]);
+    }),
+);
 
 test('a killed instance leaves a list that fails open as soon as a strict one', () =>
   withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {

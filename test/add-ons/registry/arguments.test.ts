@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import { withFleet } from './fleet.ts';
 
 const ALONE = { gateways: 0, backends: 1 };
@@ -29,11 +30,12 @@ test('a codec that fails is named as the cause', () =>
     assert.throws(() => registry(network, 'b', json()).register(undefined), /JSON/i);
   }));
 
-test('pick() keeps its turns if nothing has been tried yet', () =>
+slow('pick() keeps its turns if nothing has been tried yet', () =>
   withFleet({ gateways: 1, backends: 2 }, ({ gateway: { orders } }) => {
     const picks = [undefined, [], undefined, new Set<never>()].map((except) =>
       orders.pick({ except }),
     );
     assert.notEqual(picks[0], picks[1]);
     assert.deepEqual(picks.slice(2), picks.slice(0, 2));
-  }));
+  }),
+);

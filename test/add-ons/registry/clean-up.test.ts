@@ -76,7 +76,7 @@ test("a close of the node ends a withdrawal's wait at once, and without a warnin
     assert.deepEqual([world.now - since < 500, backend.warnings], [true, []]);
   }));
 
-test('nothing keeps a closed subscription or service in memory', () =>
+slow('nothing keeps a closed subscription or service in memory', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     const refs = new Map<string, WeakRef<object>>();
     const subscribe = (): void => {
@@ -107,7 +107,8 @@ test('nothing keeps a closed subscription or service in memory', () =>
       [...refs.keys()].filter((name) => refs.get(name)!.deref()),
       [],
     );
-  }));
+  }),
+);
 
 test('a call is not repeated once its service has closed, because the list may be stale', () =>
   withFleet({ gateways: 1, backends: 2 }, async ({ gateway: { orders } }) => {
@@ -138,13 +139,14 @@ slow('a kill is noticed at once after a withdrawal and a new registration', () =
   }),
 );
 
-test('a leave of the network during a withdrawal raises no warning', () =>
+slow('a leave of the network during a withdrawal raises no warning', () =>
   withFleet(PAIR, async ({ backend }) => {
     const withdrawal = backend.orders.withdraw();
     backend.network.leave();
     await withdrawal;
     assert.deepEqual(backend.warnings, []);
-  }));
+  }),
+);
 
 test('a member that reads its own instance lists it at once, and gives its own requests a second', () =>
   withFleet(ALONE, async ({ world, backend }) => {

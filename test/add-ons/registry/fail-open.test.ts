@@ -33,7 +33,7 @@ test('checks count only while at least half of the instances pass', () =>
     assert.deepEqual(open, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n2,n3,n4,n5']);
   }));
 
-test('an instance that has withdrawn, drained or died does not come back by failing open', () =>
+slow('an instance that has withdrawn, drained or died does not come back by failing open', () =>
   withFleet({ gateways: 1, backends: 4 }, async ({ world, gateway, backends }) => {
     const [withdrawn, drained, killed] = backends as [Replica, Replica, Replica];
     await gateway.orders.close();
@@ -48,7 +48,8 @@ test('an instance that has withdrawn, drained or died does not come back by fail
     killed.node.crash();
     await world.sleep(8_000);
     assert.deepEqual(lists, ['n2,n3,n4,n5', 'n3,n4,n5', 'n4,n5', 'n5']);
-  }));
+  }),
+);
 
 // @shows discovery-7
 test('gateways that are cut off together keep their whole list', () =>
@@ -62,7 +63,7 @@ test('gateways that are cut off together keep their whole list', () =>
     assert.deepEqual(lists, [['n3,n4,n5,n6'], ['n3,n4,n5,n6']]);
   }));
 
-test('silence counts only while some instance answers, and a closed port always counts', () =>
+slow('silence counts only while some instance answers, and a closed port always counts', () =>
   withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend, backends }) => {
     const lists = listsOf(openly(gateway));
     backend.node.pause(60_000);
@@ -76,7 +77,8 @@ test('silence counts only while some instance answers, and a closed port always 
     backend.node.crash();
     await world.sleep(5_000);
     assert.deepEqual(lists, ['n3,n4', 'n4', 'n3', 'n3,n4', 'n4', 'n3', '']);
-  }));
+  }),
+);
 
 slow('an instance that is kept although its member has failed ends when that is forgotten', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
@@ -173,7 +175,7 @@ for (const [what, own, theirs] of [
   ['another key', KEYED, { encryption: { keys: ['07'.repeat(32)] } }],
   ['another label', KEYED, { label: 'other' }],
 ] as const) {
-  test(`a silent instance goes when its address is taken by a cluster with ${what}`, () =>
+  slow(`a silent instance goes when its address is taken by a cluster with ${what}`, () =>
     withFleet({ gateways: 2, backends: 1, config: own }, async ({ world, gateway, backend }) => {
       const lists = listsOf(openly(gateway));
       world.partition([[backend.node]]);
@@ -183,7 +185,8 @@ for (const [what, own, theirs] of [
       world.heal();
       await world.sleep(7_000);
       assert.deepEqual(lists, ['n3', '']);
-    }));
+    }),
+  );
 }
 
 // @shows limit-13

@@ -104,7 +104,7 @@ test('a subscription reports a suspect, and its return before it is declared fai
     assert.ok(world.now - thawsAt < 100);
   }));
 
-test('a list that is opened beside a suspect does not have it', () =>
+slow('a list that is opened beside a suspect does not have it', () =>
   withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, backend }) => {
     await gateway.orders.close();
     backend.node.pause(3_500);
@@ -112,7 +112,8 @@ test('a list that is opened beside a suspect does not have it', () =>
     const lists = listsOf({ ...gateway, orders: registry(gateway.network, 'orders', json()) });
     await world.sleep(4_000);
     assert.deepEqual(lists, ['n4', 'n3,n4']);
-  }));
+  }),
+);
 
 const cutTest = slowAfterFirst();
 for (const seed of seedsUpTo(3)) {
@@ -177,12 +178,13 @@ slow('each side of a partition lists its own instances', () =>
   }),
 );
 
-test('a reader without UDP drops a frozen backend', () =>
+slow('a reader without UDP drops a frozen backend', () =>
   withFleet({ gateways: 1, backends: 2 }, async ({ world, gateway, backend }) => {
     world.setLinks({ lossRate: 1 });
     backend.node.pause(60_000);
     await world.until(() => listed(gateway).join() === 'n3', { withinMs: 10_000 });
-  }));
+  }),
+);
 
 slow('a reader that stalls keeps its list', () =>
   withFleet({ gateways: 2, backends: 3 }, async ({ world, gateway }) => {
@@ -193,7 +195,7 @@ slow('a reader that stalls keeps its list', () =>
   }),
 );
 
-test('a backend that restarts under its name is listed with its new value only', () =>
+slow('a backend that restarts under its name is listed with its new value only', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     const lists = listsOf(gateway);
     const successor = await replicaOf(await world.restart(backend.node));
@@ -201,9 +203,10 @@ test('a backend that restarts under its name is listed with its new value only',
     successor.orders.register({ name: 'successor' });
     await world.sleep(10_000);
     assert.deepEqual(lists, ['n3', '', 'successor']);
-  }));
+  }),
+);
 
-test('a reader that has kept a vanished backend drops it when a new one takes its address', () =>
+slow('a reader that has kept a vanished backend drops it when a new one takes its address', () =>
   withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {
     const lists = listsOf(gateway);
     world.partition([[backend.node]]);
@@ -217,4 +220,5 @@ test('a reader that has kept a vanished backend drops it when a new one takes it
     next.orders.register({ name: 'next' });
     await world.sleep(2_000);
     assert.deepEqual([listed(gateway), lists.at(-1)], [['next'], 'next']);
-  }));
+  }),
+);

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { isLoopbackName } from '../../../src/runtime/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { Replica } from './fleet.ts';
 import { listed, replicaOf } from './fleet.ts';
 
@@ -47,14 +48,17 @@ async function callAfterRegistering(
 
 const onThreeHosts = (world: World) => world.spawnMany(3);
 
-test('a loopback URL from another host raises one warning on the caller, which still calls it', async (t) => {
-  const { fetched, warnings } = await callAfterRegistering(t, 'http://[::1]:3000', onThreeHosts);
-  assert.deepEqual(fetched, Array(4).fill('http://[::1]:3000/orders'));
-  assert.equal(warnings.length, 1);
-  assert.match(warnings.join(), /^WARN_USAGE .* of orders on another host .* loopback URL/);
-});
+slow(
+  'a loopback URL from another host raises one warning on the caller, which still calls it',
+  async (t) => {
+    const { fetched, warnings } = await callAfterRegistering(t, 'http://[::1]:3000', onThreeHosts);
+    assert.deepEqual(fetched, Array(4).fill('http://[::1]:3000/orders'));
+    assert.equal(warnings.length, 1);
+    assert.match(warnings.join(), /^WARN_USAGE .* of orders on another host .* loopback URL/);
+  },
+);
 
-test('another URL raises no warning', async (t) => {
+slow('another URL raises no warning', async (t) => {
   const { warnings } = await callAfterRegistering(t, 'http://10.0.0.2:3000', onThreeHosts);
   assert.deepEqual(warnings, []);
 });
@@ -66,7 +70,7 @@ test("every hostname that leads to the caller's own machine counts as loopback",
   assert.deepEqual([...local, ...names, ...others].filter(isLoopbackName), [...local, ...names]);
 });
 
-test("a loopback URL from the caller's own machine raises no warning", async (t) => {
+slow("a loopback URL from the caller's own machine raises no warning", async (t) => {
   const spawnOn = (callerHost: string, backendHost: string) => async (world: World) => {
     const caller = await world.spawn({ host: callerHost });
     const { transport } = caller.runtime;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { Answer } from './traffic.ts';
 import { BROKEN, firstIs, Traffic, WELL } from './traffic.ts';
 
@@ -20,18 +21,21 @@ function assertEven(got: readonly number[], tolerance: number): void {
   );
 }
 
-test('a slow instance gets few calls at any rate, and its share within a minute of its recovery', () => {
-  for (const everyMs of [2, 50, 1_000]) {
-    const traffic = new Traffic(4);
-    traffic.send(100, everyMs, () => WELL);
-    assert.ok(traffic.send(1_000, everyMs, firstIs(SLOW))[0]! < 30);
-    traffic.send(Math.min(1_000, 55_000 / everyMs), everyMs, () => WELL);
-    assertEven(
-      traffic.send(40, everyMs, () => WELL),
-      0.2,
-    );
-  }
-});
+slow(
+  'a slow instance gets few calls at any rate, and its share within a minute of its recovery',
+  () => {
+    for (const everyMs of [2, 50, 1_000]) {
+      const traffic = new Traffic(4);
+      traffic.send(100, everyMs, () => WELL);
+      assert.ok(traffic.send(1_000, everyMs, firstIs(SLOW))[0]! < 30);
+      traffic.send(Math.min(1_000, 55_000 / everyMs), everyMs, () => WELL);
+      assertEven(
+        traffic.send(40, everyMs, () => WELL),
+        0.2,
+      );
+    }
+  },
+);
 
 test('one of two instances is demoted when it becomes slow, but not when the other becomes quick', () => {
   for (const [first, most] of [
@@ -76,7 +80,7 @@ test('two long answers in a row, or jitter below two milliseconds, demote no ins
   assertEven(new Traffic(4).send(40, 10, firstIs([1.5, 'success'], [0.2, 'success'])), 0);
 });
 
-test('equal instances keep even shares of slow routes and 404s', () => {
+slow('equal instances keep even shares of slow routes and 404s', () => {
   const random = seeded();
   for (const [share, odd] of [
     [0.1, [400, 'success']],
@@ -125,7 +129,7 @@ test('instances that answer 4xx at once get no more than their share, however bu
   }
 });
 
-test('an instance that fails half of its calls is avoided at any rate', () => {
+slow('an instance that fails half of its calls is avoided at any rate', () => {
   const random = seeded();
   for (const size of [2, 4]) {
     for (const everyMs of [2, 50]) {

@@ -4,31 +4,36 @@ import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
+import { slow } from '../../support/slow.ts';
 import type { Target } from './fleet.ts';
 import { listed, listsOf, names, withFleet } from './fleet.ts';
 
-test('pick() takes the instances in turn, also through a new handle for each request', () =>
+slow('pick() takes the instances in turn, also through a new handle for each request', () =>
   withFleet({ gateways: 1, backends: 3 }, ({ gateway, backends }) => {
     const pick = (): string => registry(gateway.network, 'orders', json<Target>()).pick()!.name;
     const picks = Array.from({ length: 6 }, pick);
     assert.deepEqual(picks.slice(0, 3).sort(), names(backends));
     assert.deepEqual(picks.slice(3), picks.slice(0, 3));
     assert.equal(registry(gateway.network, 'unknown', json()).pick(), undefined);
-  }));
+  }),
+);
 
-test('a retry avoids what was tried, and does not send more first tries to a failing instance', () =>
-  withFleet({ gateways: 1, backends: 2 }, ({ gateway: { orders } }) => {
-    const [bad, good] = orders.list() as [Target, Target];
-    let firstTriesOnBad = 0;
-    for (let request = 0; request < 10; request += 1) {
-      if (orders.pick() !== bad) continue;
-      firstTriesOnBad += 1;
-      for (const except of [bad, { ...bad }, [bad], new Set([bad])].slice(0, 1 + (request % 4)))
-        assert.equal(orders.pick({ except }), good);
-    }
-    assert.equal(firstTriesOnBad, 5);
-    assert.equal(orders.pick({ except: [bad, good] }), undefined);
-  }));
+slow(
+  'a retry avoids what was tried, and does not send more first tries to a failing instance',
+  () =>
+    withFleet({ gateways: 1, backends: 2 }, ({ gateway: { orders } }) => {
+      const [bad, good] = orders.list() as [Target, Target];
+      let firstTriesOnBad = 0;
+      for (let request = 0; request < 10; request += 1) {
+        if (orders.pick() !== bad) continue;
+        firstTriesOnBad += 1;
+        for (const except of [bad, { ...bad }, [bad], new Set([bad])].slice(0, 1 + (request % 4)))
+          assert.equal(orders.pick({ except }), good);
+      }
+      assert.equal(firstTriesOnBad, 5);
+      assert.equal(orders.pick({ except: [bad, good] }), undefined);
+    }),
+);
 
 test('a list is built and decoded once, and is frozen', () =>
   withFleet({ gateways: 1, backends: 2 }, async ({ world, gateway, backend }) => {
@@ -88,7 +93,7 @@ test('a value that the reader cannot decode is left out with a warning', () =>
     assert.match(gateway.warnings.join(), /^WARN_USAGE .*orders is left out.*cannot decode/);
   }));
 
-test("another member's write lists nothing, and cannot remove an instance for long", () =>
+slow("another member's write lists nothing, and cannot remove an instance for long", () =>
   withFleet({ gateways: 1, backends: 2 }, async ({ world, gateway }) => {
     const table = gateway.network.table('registry:1:orders', json());
     table.set('stranger', { name: 'stranger' });
@@ -96,7 +101,8 @@ test("another member's write lists nothing, and cannot remove an instance for lo
     table.delete('n3');
     await world.sleep(1_000);
     assert.deepEqual(listed(gateway), ['n2', 'n3']);
-  }));
+  }),
+);
 
 test('an instance is written and read in format 1', () =>
   withFleet({ gateways: 1, backends: 1 }, async ({ world, gateway, backend }) => {

@@ -65,14 +65,15 @@ test('a check that keeps failing is logged once', () =>
     assert.match(lines.join('\n'), /^warn .*because its check failed.*\ninfo .*is left out.*$/);
   }));
 
-test('a member is reported as failed until it returns', () =>
+slow('a member is reported as failed until it returns', () =>
   withFleet({ gateways: 2, backends: 1 }, async ({ world, gateway, backend }) => {
     backend.node.pause(15_000);
     await world.sleep(14_000);
     assert.deepEqual(statesOf(gateway), ['failed']);
     await world.until(() => listed(gateway).length === 1);
     assert.deepEqual(statesOf(gateway), []);
-  }));
+  }),
+);
 
 test('an instance that a stop has taken off is reported as draining, even after resume()', () =>
   withFleet(ALONE, ({ backend }) =>

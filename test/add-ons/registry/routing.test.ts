@@ -43,7 +43,7 @@ test('no instance outside only gets a try, and the subset fails open by itself',
     });
   }));
 
-test("a call's predicate replaces the handle's, and list() ignores both", () =>
+slow("a call's predicate replaces the handle's, and list() ignores both", () =>
   withService(4, async (service) => {
     const stock = registry(service.gateway.network, 'stock', json<Backend>(), { only: inA });
     const used = async (options: RoutingOptions<Backend>): Promise<number[]> =>
@@ -52,9 +52,10 @@ test("a call's predicate replaces the handle's, and list() ignores both", () =>
     assert.deepEqual(await used({ only: ({ at }) => at > 0 }), [1, 2, 3]);
     assert.deepEqual(await used({ prefer: ({ at }) => at > 0 }), [1]);
     assert.equal(stock.list().length, 4);
-  }));
+  }),
+);
 
-test('subsets that alternate or overlap are each spread evenly', () =>
+slow('subsets that alternate or overlap are each spread evenly', () =>
   withService(4, async ({ repeat, stock }) => {
     const subsets = [
       [0, 1],
@@ -75,15 +76,17 @@ test('subsets that alternate or overlap are each spread evenly', () =>
           );
       }
     }
-  }));
+  }),
+);
 
-test('preferred instances keep their calls although they are slower, busy, or fail a few', () =>
+slow('preferred instances keep their calls although they are slower, busy, or fail a few', () =>
   withService(4, async (service) => {
     const { random, serve } = service;
     serve((at) => [at < 2 ? 400 : 5, random() < 0.05 ? 500 : 200]);
     await send(service, 8, 0, { prefer: inA });
     assert.deepEqual(answering(await send(service, 400, 10, { prefer: inA })), [0, 1]);
-  }));
+  }),
+);
 
 slow('a preferred zone that hangs or is overloaded spills over, and gets its calls back', () =>
   withService(4, async (service) => {
@@ -104,34 +107,38 @@ slow('a preferred zone that hangs or is overloaded spills over, and gets its cal
   }),
 );
 
-test('failing checks move calls out of a preferred majority, unless the others fail theirs too', () =>
-  withService(5, async (service) => {
-    for (const [sick, used] of [
-      [
-        [0, 1, 2],
-        [3, 4],
-      ],
-      [
-        [3, 4],
-        [0, 1, 2],
-      ],
-    ]) {
-      for (const at of sick!) service.sick.add(at);
-      await service.world.sleep(3_000);
-      assert.deepEqual(answering(await send(service, 12, 0, { prefer: inA })), used);
-    }
-  }));
+slow(
+  'failing checks move calls out of a preferred majority, unless the others fail theirs too',
+  () =>
+    withService(5, async (service) => {
+      for (const [sick, used] of [
+        [
+          [0, 1, 2],
+          [3, 4],
+        ],
+        [
+          [3, 4],
+          [0, 1, 2],
+        ],
+      ]) {
+        for (const at of sick!) service.sick.add(at);
+        await service.world.sleep(3_000);
+        assert.deepEqual(answering(await send(service, 12, 0, { prefer: inA })), used);
+      }
+    }),
+);
 
-test('a broken canary fails few of its writes, however small its share is', () =>
+slow('a broken canary fails few of its writes, however small its share is', () =>
   withService(3, async ({ repeat, serve, stock }) => {
     serve((at) => [1, at === 0 ? 500 : 200]);
     const answers = await repeat(3_000, 0, (n) =>
       stock.fetch('/', { method: 'POST', prefer: ({ at }) => (at === 0) === (n % 20 === 0) }),
     );
     assert.ok(answers.filter(({ at }) => at === 0).length <= 9);
-  }));
+  }),
+);
 
-test("callers agree on a key's instance, which is that of membersFor()", () =>
+slow("callers agree on a key's instance, which is that of membersFor()", () =>
   withService(
     4,
     async ({ backends, gateways, random, repeat, serve }) => {
@@ -150,30 +157,34 @@ test("callers agree on a key's instance, which is that of membersFor()", () =>
       }
     },
     2,
-  ));
+  ),
+);
 
-test('a retry goes where the key would go without its instance, and a shared outage moves no key', () =>
-  withService(4, async ({ handles, repeat, serve, stock }) => {
-    const homes = async (method = 'GET'): Promise<number[]> =>
-      (await repeat(60, 0, (n) => stock.fetch('/', { method, affinity: `${n}` }))).map(
-        (it) => it.at,
+slow(
+  'a retry goes where the key would go without its instance, and a shared outage moves no key',
+  () =>
+    withService(4, async ({ handles, repeat, serve, stock }) => {
+      const homes = async (method = 'GET'): Promise<number[]> =>
+        (await repeat(60, 0, (n) => stock.fetch('/', { method, affinity: `${n}` }))).map(
+          (it) => it.at,
+        );
+      const before = await homes();
+      serve((at) => [1, at === 0 ? 503 : 200]);
+      const retried = await homes();
+      await handles[0]!.withdraw();
+      const without = await homes();
+      assert.deepEqual(retried, without);
+      assert.deepEqual(
+        without.filter((_, n) => before[n] !== 0),
+        before.filter((at) => at !== 0),
       );
-    const before = await homes();
-    serve((at) => [1, at === 0 ? 503 : 200]);
-    const retried = await homes();
-    await handles[0]!.withdraw();
-    const without = await homes();
-    assert.deepEqual(retried, without);
-    assert.deepEqual(
-      without.filter((_, n) => before[n] !== 0),
-      before.filter((at) => at !== 0),
-    );
-    serve(() => [1, 500]);
-    await homes('POST');
-    assert.deepEqual(await homes('POST'), without);
-  }));
+      serve(() => [1, 500]);
+      await homes('POST');
+      assert.deepEqual(await homes('POST'), without);
+    }),
+);
 
-test('a hot key spills over, and returns when it has cooled', () =>
+slow('a hot key spills over, and returns when it has cooled', () =>
   withService(4, async (service) => {
     const { repeat, serve, stock, timeout } = service;
     const queue = queues(service);
@@ -184,7 +195,8 @@ test('a hot key spills over, and returns when it has cooled', () =>
     const hot = answering(await hit(600, 8));
     assert.deepEqual([home.length, hot.length > 1, hot.includes(-1)], [1, true, false]);
     assert.deepEqual(answering(await hit(10, 0)), home);
-  }));
+  }),
+);
 
 test('a predicate that throws or is async rejects only its call: at once, in a retry and in a wait', () =>
   withService(2, async ({ handles, serve, stock, tries, world }) => {
@@ -250,7 +262,7 @@ test('onTry names the instances of a call that times out, and may abort it', () 
     assert.equal(tries.length, 2);
   }));
 
-test('no key moves for a few slow calls, a short stall, or a slowdown of all instances', () =>
+slow('no key moves for a few slow calls, a short stall, or a slowdown of all instances', () =>
   withService(3, async (service) => {
     const { repeat, serve, stock } = service;
     const homes = async (keys: number, count: number, everyMs: number): Promise<number[]> =>
@@ -267,7 +279,8 @@ test('no key moves for a few slow calls, a short stall, or a slowdown of all ins
       serve(() => [slowMs]);
       assert.deepEqual(await homes(keys, count, everyMs), before.slice(0, count));
     }
-  }));
+  }),
+);
 
 test("a key whose own calls fail moves no other key, but the instance's failure does", () =>
   withService(3, async ({ repeat, serve, stock }) => {
@@ -287,7 +300,7 @@ test("a key whose own calls fail moves no other key, but the instance's failure 
     assert.ok(shareOf(await homes(), (at) => at === before[0]) < 0.06);
   }));
 
-test('an idle zone that has timed out gets calls again before the other is overloaded too', () =>
+slow('an idle zone that has timed out gets calls again before the other is overloaded too', () =>
   withService(4, async (service) => {
     const { repeat, serve, stock, timeout } = service;
     const call = () => stock.fetch('/', { method: 'POST', prefer: inA, signal: timeout(1_000) });
@@ -299,13 +312,15 @@ test('an idle zone that has timed out gets calls again before the other is overl
       shareOf(await repeat(1_500, 6, call), ({ status }) => status === 200),
       1,
     );
-  }));
+  }),
+);
 
-test('hedged calls leave a preferred zone that has frozen', () =>
+slow('hedged calls leave a preferred zone that has frozen', () =>
   withService(4, async ({ backends, repeat, serve, stock, timeout }) => {
     const call = () => stock.fetch('/', { prefer: inA, hedgeMs: 50, signal: timeout(20_000) });
     await repeat(8, 0, call);
     serve((at) => [at < 2 ? 60_000 : 10]);
     for (const { node } of backends.slice(0, 2)) node.pause(60_000);
     assert.deepEqual(answering(await repeat(20, 100, call)), [2, 3]);
-  }));
+  }),
+);

@@ -12,7 +12,7 @@ function blamed({ stock }: Service): number {
   return stock.stats().reduce((sum, { failures }) => sum + failures, 0);
 }
 
-test('long polls that clients leave on all instances alike count against none', () =>
+slow('long polls that clients leave on all instances alike count against none', () =>
   withService(2, async (service) => {
     const { repeat, serve, stock, world } = service;
     await repeat(300, 100, (n) => {
@@ -22,7 +22,8 @@ test('long polls that clients leave on all instances alike count against none', 
       return stock.fetch('/', { only: ({ at }) => at === n % 2, signal: client.signal });
     });
     assert.ok(blamed(service) < 15, `${blamed(service)}`);
-  }));
+  }),
+);
 
 test('a throttled key counts once, although its limit lets some calls through', () =>
   withService(1, async (service) => {
@@ -34,21 +35,23 @@ test('a throttled key counts once, although its limit lets some calls through', 
     assert.equal(blamed(service), 1);
   }));
 
-test('the only key of an instance leaves it when it breaks', () =>
+slow('the only key of an instance leaves it when it breaks', () =>
   withService(2, async ({ repeat, serve, stock, tries }) => {
     const write = (): Promise<Response> => stock.fetch('/', { method: 'POST', affinity: 'ann' });
     await repeat(10, 100, write);
     serve((at) => [10, at === tries[0] ? 500 : 200]);
     const lost = shareOf(await repeat(200, 200, write), ({ status }) => status === 500);
     assert.ok(lost < 0.15, `${lost}`);
-  }));
+  }),
+);
 
-test('a request that every instance refuses counts only against the first', () =>
+slow('a request that every instance refuses counts only against the first', () =>
   withService(3, async (service) => {
     service.serve(() => [10, 503]);
     await service.stock.fetch('/');
     assert.deepEqual([service.tries.length, blamed(service)], [3, 1]);
-  }));
+  }),
+);
 
 slow('routed calls leave a busy instance that hangs on one route after the first timeouts', () =>
   withService(2, async ({ random, repeat, serve, stock, timeout }) => {
@@ -93,7 +96,7 @@ slow('the third try leaves a preferred zone in which two instances have refused 
   }),
 );
 
-test('long polls that end together do not make their instance slow', () =>
+slow('long polls that end together do not make their instance slow', () =>
   withService(2, async ({ repeat, serve, stock, world }) => {
     const onFirst = (): Promise<Response> => stock.fetch('/', { only: ({ at }) => at === 0 });
     await repeat(200, 0, () => stock.fetch('/'));
@@ -104,7 +107,8 @@ test('long polls that end together do not make their instance slow', () =>
     await Promise.all([onFirst(), polls]);
     const share = shareOf(await repeat(20, 0, () => stock.fetch('/')), ({ at }) => at === 0);
     assert.equal(share, 0.5);
-  }));
+  }),
+);
 
 slow('retries of requests that fail anywhere do not keep a recovered instance ejected', () =>
   withService(2, async ({ repeat, serve, stock }) => {

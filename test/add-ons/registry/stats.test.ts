@@ -11,6 +11,7 @@ import { json } from '../../../src/index.ts';
 import { bucketMs, latencyBucket } from '../../../src/runtime/index.ts';
 import { metrics } from '../../../src/tools/diagnostics/index.ts';
 import { metricsText } from '../../../src/tools/diagnostics/metrics.ts';
+import { slow } from '../../support/slow.ts';
 import { withFleet } from './fleet.ts';
 
 const ALONE = { gateways: 0, backends: 1 };
@@ -22,36 +23,46 @@ function outcomesOf(db: NetworkDB, service: string): number[] {
     .samples.flatMap(({ labels, value }) => (labels['service'] === service ? value : []));
 }
 
-test('stats() counts the tries of each instance for a minute, and the metrics count whole calls', () =>
-  withFleet({ gateways: 1, backends: 2 }, async ({ backends, gateway: { db, orders }, world }) => {
-    const idle = { calls: 0, failures: 0, inFlight: 0, p50Ms: null, p99Ms: null };
-    const unused = backends.map(({ name }) => ({ member: name, ...idle }));
-    assert.deepEqual(orders.stats(), unused);
-    const tried: string[] = [];
-    const call = orders.run(
-      async ({ name }) => {
-        const isFirst = tried.push(name) === 1;
-        await world.sleep(isFirst ? 16 : 128);
-        assert.ok(!isFirst);
+slow(
+  'stats() counts the tries of each instance for a minute, and the metrics count whole calls',
+  () =>
+    withFleet(
+      { gateways: 1, backends: 2 },
+      async ({ backends, gateway: { db, orders }, world }) => {
+        const idle = { calls: 0, failures: 0, inFlight: 0, p50Ms: null, p99Ms: null };
+        const unused = backends.map(({ name }) => ({ member: name, ...idle }));
+        assert.deepEqual(orders.stats(), unused);
+        const tried: string[] = [];
+        const call = orders.run(
+          async ({ name }) => {
+            const isFirst = tried.push(name) === 1;
+            await world.sleep(isFirst ? 16 : 128);
+            assert.ok(!isFirst);
+          },
+          { retryIf: () => true },
+        );
+        const rows = () =>
+          tried.map((name) => orders.stats().find(({ member }) => member === name));
+        assert.deepEqual(rows(), [{ member: tried[0], ...idle, inFlight: 1 }]);
+        await call;
+        await world.sleep(50_000);
+        assert.deepEqual(rows(), [
+          { member: tried[0], calls: 1, failures: 1, inFlight: 0, p50Ms: 16, p99Ms: 16 },
+          { member: tried[1], calls: 1, failures: 0, inFlight: 0, p50Ms: 128, p99Ms: 128 },
+        ]);
+        assert.deepEqual(outcomesOf(db, 'orders'), [1, 0, 0]);
+        const outside = metricsText(db, false);
+        assert.match(outside, /^# TYPE networkdb_registry_call_duration_seconds histogram$/m);
+        assert.match(
+          outside,
+          /registry_call_duration_seconds_bucket\{le="0.1"\} 0\n.*le="0.25"\} 1$/m,
+        );
+        assert.doesNotMatch(outside, /orders/);
+        await world.sleep(11_000);
+        assert.deepEqual(orders.stats(), unused);
       },
-      { retryIf: () => true },
-    );
-    const rows = () => tried.map((name) => orders.stats().find(({ member }) => member === name));
-    assert.deepEqual(rows(), [{ member: tried[0], ...idle, inFlight: 1 }]);
-    await call;
-    await world.sleep(50_000);
-    assert.deepEqual(rows(), [
-      { member: tried[0], calls: 1, failures: 1, inFlight: 0, p50Ms: 16, p99Ms: 16 },
-      { member: tried[1], calls: 1, failures: 0, inFlight: 0, p50Ms: 128, p99Ms: 128 },
-    ]);
-    assert.deepEqual(outcomesOf(db, 'orders'), [1, 0, 0]);
-    const outside = metricsText(db, false);
-    assert.match(outside, /^# TYPE networkdb_registry_call_duration_seconds histogram$/m);
-    assert.match(outside, /registry_call_duration_seconds_bucket\{le="0.1"\} 0\n.*le="0.25"\} 1$/m);
-    assert.doesNotMatch(outside, /orders/);
-    await world.sleep(11_000);
-    assert.deepEqual(orders.stats(), unused);
-  }));
+    ),
+);
 
 test('an instance that has left the list keeps its row while it has calls in the window', () =>
   withFleet(ALONE, async ({ backend: { orders }, world }) => {
@@ -133,7 +144,7 @@ test('a scrape during a body that later breaks does not count its call twice', (
     assert.deepEqual(outcomesOf(db, 'files'), [2, 3, 0]);
   }));
 
-test("a service's series outlast its handles, until a hundred others need the room", () =>
+slow("a service's series outlast its handles, until a hundred others need the room", () =>
   withFleet(ALONE, async ({ backend: { db, network } }) => {
     const callOnce = async (name: string): Promise<void> => {
       await using service = registry(network, name, json());
@@ -146,7 +157,8 @@ test("a service's series outlast its handles, until a hundred others need the ro
     for (let at = 0; at < 100; at += 1) await callOnce(`tenant-${at}`);
     assert.deepEqual([outcomesOf(db, 'mail'), outcomesOf(db, 'tenant-99')], [[], [1, 0, 0]]);
     assert.match(metricsText(db), /^networkdb_registry_call_duration_seconds_count 102$/m);
-  }));
+  }),
+);
 
 test('the latest 16 results outlast the window by minutes, and overlapping failures count once', () => {
   const history = new CallHistory();

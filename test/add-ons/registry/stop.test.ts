@@ -55,7 +55,7 @@ test('a stop does not wait if no request can come', async () => {
   });
 });
 
-test('a frozen reader delays a stop only until it is a suspect', () =>
+slow('a frozen reader delays a stop only until it is a suspect', () =>
   withFleet({ gateways: 2, backends: 2 }, async ({ world, gateway, gateways, backend }) => {
     gateway.node.pause(60_000);
     const since = world.now;
@@ -63,7 +63,8 @@ test('a frozen reader delays a stop only until it is a suspect', () =>
       assert.deepEqual(listed(gateways[1]!), ['n4']);
       assert.ok(world.now - since <= 3_000);
     });
-  }));
+  }),
+);
 
 test('withdraw() warns instead of rejecting if a reader does not confirm in time', () =>
   withFleet(

@@ -72,7 +72,7 @@ for (const [what, options] of [
   ['a range without that port', { bindPorts: { from: 7947, to: 7960 } }],
   ['another key', { bindPort: 7947, ...OTHER_KEY }],
 ] as const) {
-  test(`a listener with ${what} is ignored, and named once`, async () => {
+  slow(`a listener with ${what} is ignored, and named once`, async () => {
     await simulate({}, async (world) => {
       const [staging] = await startHolders(world, [1], options);
       const first = await startService(world, 2, { seeds: [SEED, `${hostOf(2)}:7946`] });

@@ -124,16 +124,19 @@ test('there are no retries with bootstrapIntervalMs: false', () =>
     assert.equal(await retriesWithin(30_000, db, world), 0);
   }, false));
 
-test('a node that waits for long asks its seeds less often, but every second before it gives up', () =>
-  play(async (db, world) => {
-    world.names.set('members', [OWN, SEED]);
-    await db.join(['members']);
-    const network = await db.joinNetwork('shop', { waitForSync: false });
-    const retries = await retriesWithin(116_500, db, world);
-    assert.ok(retries > 10 && retries < 30, `${retries} retries`);
-    assert.equal(await retriesWithin(4_000, db, world), 3);
-    assert.equal(network.standing, 'ready');
-  }));
+slow(
+  'a node that waits for long asks its seeds less often, but every second before it gives up',
+  () =>
+    play(async (db, world) => {
+      world.names.set('members', [OWN, SEED]);
+      await db.join(['members']);
+      const network = await db.joinNetwork('shop', { waitForSync: false });
+      const retries = await retriesWithin(116_500, db, world);
+      assert.ok(retries > 10 && retries < 30, `${retries} retries`);
+      assert.equal(await retriesWithin(4_000, db, world), 3);
+      assert.equal(network.standing, 'ready');
+    }),
+);
 
 slow(
   'a node that follows a source and knows nobody keeps asking, also without the periodic check',

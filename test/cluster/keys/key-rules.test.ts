@@ -281,7 +281,7 @@ slow(
   },
 );
 
-test('the golden version 2 key file is read and written back unchanged', () => {
+slow('the golden version 2 key file is read and written back unchanged', () => {
   const text = readFileSync('test/golden/key-file-2.txt', 'utf8');
   const keys = parseKeyFile(text, { label: 'prod', lengths: [32] });
   assert.deepEqual(

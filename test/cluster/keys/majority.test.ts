@@ -48,20 +48,23 @@ test('neither the smaller side nor one of two halves can revoke, and nothing cha
     });
 });
 
-test('a caller that is cut off after all have the new key does not revoke the old one alone', async () => {
-  await simulate({ nodes: 3, config }, async (world) => {
-    const caller = world.node('n1');
-    const before = ringOf(caller);
-    const call = revoke(caller);
-    while (ringOf(caller).startsWith(before)) await world.sleep(0.05);
-    world.partition([['n1']]);
-    await assert.rejects(call, BLOCKED);
-    assert.equal(caller.db.keyring.list().length, 2);
-    await heal(world);
-    await world.sleep(NOTICED_MS);
-    assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
-  });
-});
+slow(
+  'a caller that is cut off after all have the new key does not revoke the old one alone',
+  async () => {
+    await simulate({ nodes: 3, config }, async (world) => {
+      const caller = world.node('n1');
+      const before = ringOf(caller);
+      const call = revoke(caller);
+      while (ringOf(caller).startsWith(before)) await world.sleep(0.05);
+      world.partition([['n1']]);
+      await assert.rejects(call, BLOCKED);
+      assert.equal(caller.db.keyring.list().length, 2);
+      await heal(world);
+      await world.sleep(NOTICED_MS);
+      assert.deepEqual([await admits(world, OLD), await admits(world, NEW)], [false, true]);
+    });
+  },
+);
 
 test('a short timeout on the smaller side names the lack of a majority', async () => {
   await simulate({ nodes: 3, config }, async (world) => {

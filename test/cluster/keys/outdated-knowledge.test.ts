@@ -38,9 +38,12 @@ async function assertVisitChangesNothing(lists: string[][], latencyMs = 1): Prom
   });
 }
 
-test('a process that comes and goes with a further key leaves the cluster on its rotated key', async () => {
-  await assertVisitChangesNothing([[A, X]]);
-});
+slow(
+  'a process that comes and goes with a further key leaves the cluster on its rotated key',
+  async () => {
+    await assertVisitChangesNothing([[A, X]]);
+  },
+);
 
 slow('so it does with every list that lets it join, and beside a second such process', async () => {
   for (const keys of [

@@ -301,7 +301,7 @@ slow('the error of a save shows no key, and keeps a cause that has none', async 
   });
 });
 
-test('a save that resolves to an HTTP error has failed', async () => {
+slow('a save that resolves to an HTTP error has failed', async () => {
   await simulate(options, async (world) => {
     const { db } = world.node('n1');
     const rotate = (status: number) =>
@@ -408,28 +408,31 @@ slow('a closed member begins no write, and a write that hangs delays a stop by 2
     });
 });
 
-test('no key is revoked while the store holds a list that a second caller cannot correct', async () => {
-  for (const [firstMs, secondMs] of [
-    [100, 300],
-    [300, 100],
-    [100, 101],
-    [101, 100],
-  ] as const)
-    await simulate(options, async (world) => {
-      let [stored, writes] = [[OLD], 0];
-      const rotate = (name: string, key: string, saveMs: number) => {
-        const save = async (keys: string[]): Promise<void> => {
-          await world.sleep(saveMs);
-          if ((writes += 1) > 2) throw new Error('too many requests');
-          stored = keys;
+slow(
+  'no key is revoked while the store holds a list that a second caller cannot correct',
+  async () => {
+    for (const [firstMs, secondMs] of [
+      [100, 300],
+      [300, 100],
+      [100, 101],
+      [101, 100],
+    ] as const)
+      await simulate(options, async (world) => {
+        let [stored, writes] = [[OLD], 0];
+        const rotate = (name: string, key: string, saveMs: number) => {
+          const save = async (keys: string[]): Promise<void> => {
+            await world.sleep(saveMs);
+            if ((writes += 1) > 2) throw new Error('too many requests');
+            stored = keys;
+          };
+          const call = world.node(name).db.rotateKey({ revoke: true, key, save });
+          return assert.rejects(call, { code: 'ERR_STORE_FAILED' });
         };
-        const call = world.node(name).db.rotateKey({ revoke: true, key, save });
-        return assert.rejects(call, { code: 'ERR_STORE_FAILED' });
-      };
-      await Promise.all([rotate('n1', NEW, firstMs), rotate('n2', OTHER, secondMs)]);
-      assert.ok(await admits(world, ...stored));
-    });
-});
+        await Promise.all([rotate('n1', NEW, firstMs), rotate('n2', OTHER, secondMs)]);
+        assert.ok(await admits(world, ...stored));
+      });
+  },
+);
 
 test('a list that reaches replaceKeys() after its rotation brings no revoked key back', async () => {
   await simulate(options, async (world) => {
@@ -445,26 +448,29 @@ test('a list that reaches replaceKeys() after its rotation brings no revoked key
   });
 });
 
-test('lists that reach replaceKeys() after two rotations do not revoke the stored key', async () => {
-  await simulate(options, async (world) => {
-    const saved: string[][] = [];
-    for (const key of [NEW, OTHER])
-      await world.node('n1').db.rotateKey({ revoke: false, key, save: (it) => saved.push(it) });
-    const { keyring } = world.node('n2').db;
-    const refusal = { code: 'ERR_KEY_INVALID', message: /outdated/ };
-    for (const list of saved.splice(0, 2))
-      assert.throws(() => keyring.replaceKeys(list, list[0]!), refusal);
-    for (const list of saved) keyring.replaceKeys(list, list[0]!);
-    await world.sleep(5_000);
-    assert.ok(await admits(world, OTHER));
-    // The operator can still go back on purpose.
-    const other = world.node('n3').db.keyring;
-    other.add(NEW);
-    other.use(NEW);
-    other.replaceKeys([NEW], NEW);
-    assert.equal(other.list()[0]?.fingerprint, keyFingerprint(NEW));
-  });
-});
+slow(
+  'lists that reach replaceKeys() after two rotations do not revoke the stored key',
+  async () => {
+    await simulate(options, async (world) => {
+      const saved: string[][] = [];
+      for (const key of [NEW, OTHER])
+        await world.node('n1').db.rotateKey({ revoke: false, key, save: (it) => saved.push(it) });
+      const { keyring } = world.node('n2').db;
+      const refusal = { code: 'ERR_KEY_INVALID', message: /outdated/ };
+      for (const list of saved.splice(0, 2))
+        assert.throws(() => keyring.replaceKeys(list, list[0]!), refusal);
+      for (const list of saved) keyring.replaceKeys(list, list[0]!);
+      await world.sleep(5_000);
+      assert.ok(await admits(world, OTHER));
+      // The operator can still go back on purpose.
+      const other = world.node('n3').db.keyring;
+      other.add(NEW);
+      other.use(NEW);
+      other.replaceKeys([NEW], NEW);
+      assert.equal(other.list()[0]?.fingerprint, keyFingerprint(NEW));
+    });
+  },
+);
 
 slow('a key file that loses the key in use does not go back to its revoked first key', async () => {
   await simulate({ ...options, nodes: 0 }, async (world) => {
@@ -574,11 +580,14 @@ test('a rotation goes on if replaceKeys() gets its first list meanwhile', async 
   });
 });
 
-test('a call finishes its change although the lists of two callers have reached all members', async () => {
-  await simulate(options, async (world) => {
-    for (const { db } of world.nodes) for (const key of [OTHER, NEW]) db.keyring.add(key);
-    await world.node('n1').db.rotateKey({ revoke: true, key: NEW });
-    const { using } = await world.node('n2').db.keyring.status({ key: NEW });
-    assert.deepEqual([using.length, await admits(world, OTHER)], [3, false]);
-  });
-});
+slow(
+  'a call finishes its change although the lists of two callers have reached all members',
+  async () => {
+    await simulate(options, async (world) => {
+      for (const { db } of world.nodes) for (const key of [OTHER, NEW]) db.keyring.add(key);
+      await world.node('n1').db.rotateKey({ revoke: true, key: NEW });
+      const { using } = await world.node('n2').db.keyring.status({ key: NEW });
+      assert.deepEqual([using.length, await admits(world, OTHER)], [3, false]);
+    });
+  },
+);

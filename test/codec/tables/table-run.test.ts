@@ -17,6 +17,7 @@ import {
   TableRunReader,
   wrapGossip,
 } from '../../../src/codec/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const PLAIN: KeptTableEvent = {
   kind: 'create',
@@ -61,7 +62,7 @@ function runOf(first: Partial<KeptTableEvent>, ...followers: number[]): Uint8Arr
   return Uint8Array.of(...length, ...data, ...followers);
 }
 
-test('runs give back the events that were written, whichever of their fields change', async () => {
+slow('runs give back the events that were written, whichever of their fields change', async () => {
   const rarely = <T>(usual: T, ...others: T[]) =>
     fc.oneof({ weight: 20, arbitrary: fc.constant(usual) }, fc.constantFrom(...others));
   const step = fc.record({

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Observable } from 'rxjs';
 
@@ -209,7 +208,7 @@ slow("a Nest server keeps its share when clients take only its streams' first va
   });
 });
 
-test('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
+slow('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
   const rxjs = await import('rxjs');
   const { defer, NEVER } = rxjs;
   await play(2, async ({ ask, client, serve, world }) => {

@@ -113,7 +113,7 @@ slow('a link cut in one direction for thirty seconds causes no false failure', a
   await cluster.close();
 });
 
-test('a member that briefly cannot send refutes the suspicion and stays', async () => {
+slow('a member that briefly cannot send refutes the suspicion and stays', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(6);
   cluster.runFor(5000);

@@ -191,7 +191,7 @@ slow('members that start at once through different seeds learn of each other', a
   }
 });
 
-test('members that are slow to acknowledge get no copies', async () => {
+slow('members that are slow to acknowledge get no copies', async () => {
   await simulate({ nodes: 12 }, async (world) => {
     await world.sleep(2_000);
     const [teller, ...others] = world.nodes;
@@ -205,7 +205,7 @@ test('members that are slow to acknowledge get no copies', async () => {
   });
 });
 
-test('a seed announces a joiner that freezes before it has told of itself', async () => {
+slow('a seed announces a joiner that freezes before it has told of itself', async () => {
   await simulate({ nodes: 12 }, async (world) => {
     await world.sleep(3_000);
     const others = [...world.nodes];

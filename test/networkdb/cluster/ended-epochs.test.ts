@@ -156,37 +156,40 @@ test("a leave counts although a predecessor's entry looks like a write after it"
   });
 });
 
-test('a new member gets the entries of a process that has kept its name against a later rival', async () => {
-  await simulate({ nodes: 3 }, async (world) => {
-    for (const { db } of world.nodes) db.on('warning', () => undefined);
-    const [holder] = await joinAll(world);
-    tableOf(holder!).set('k', 'v');
-    await world.sleep(3_000);
-    const outsider = world.node('n3');
-    const start = (name: string) =>
-      new Promise<SimProcess>((resolve) => void world.start(name, resolve));
-    const claimName = async ({ host: bindAddress, runtime }: SimProcess, seed: string) => {
-      const db = await NetworkDB.create({ nodeName: 'n1', bindAddress, runtime });
-      db.on('warning', () => undefined);
-      await db.join([seed]);
-      return db;
-    };
-    const rival = await start('rival');
-    world.partition([[outsider.host, rival.host]]);
-    await world.sleep(15_000);
-    await (await claimName(rival, outsider.host)).joinNetwork('prod');
-    // While a process waits for the name, the holder corrects nothing that is said about it.
-    await claimName(await start('waiting'), world.node('n2').host).catch(() => undefined);
-    await world.sleep(2_000);
-    // The outsider passes the rival's join on, and crashes. The rival is still cut off.
-    world.partition([[rival.host]]);
-    await outsider.db.join([world.node('n2').host]);
-    await world.sleep(10);
-    outsider.crash();
-    await world.sleep(2_000);
-    const fresh = await world.spawn({ join: [world.node('n2')] });
-    fresh.db.on('warning', () => undefined);
-    assert.equal(fresh.db.member('n1')?.host, world.node('n1').host);
-    assert.equal(tableOf(await fresh.db.joinNetwork('prod')).get('k'), 'v');
-  });
-});
+slow(
+  'a new member gets the entries of a process that has kept its name against a later rival',
+  async () => {
+    await simulate({ nodes: 3 }, async (world) => {
+      for (const { db } of world.nodes) db.on('warning', () => undefined);
+      const [holder] = await joinAll(world);
+      tableOf(holder!).set('k', 'v');
+      await world.sleep(3_000);
+      const outsider = world.node('n3');
+      const start = (name: string) =>
+        new Promise<SimProcess>((resolve) => void world.start(name, resolve));
+      const claimName = async ({ host: bindAddress, runtime }: SimProcess, seed: string) => {
+        const db = await NetworkDB.create({ nodeName: 'n1', bindAddress, runtime });
+        db.on('warning', () => undefined);
+        await db.join([seed]);
+        return db;
+      };
+      const rival = await start('rival');
+      world.partition([[outsider.host, rival.host]]);
+      await world.sleep(15_000);
+      await (await claimName(rival, outsider.host)).joinNetwork('prod');
+      // While a process waits for the name, the holder corrects nothing that is said about it.
+      await claimName(await start('waiting'), world.node('n2').host).catch(() => undefined);
+      await world.sleep(2_000);
+      // The outsider passes the rival's join on, and crashes. The rival is still cut off.
+      world.partition([[rival.host]]);
+      await outsider.db.join([world.node('n2').host]);
+      await world.sleep(10);
+      outsider.crash();
+      await world.sleep(2_000);
+      const fresh = await world.spawn({ join: [world.node('n2')] });
+      fresh.db.on('warning', () => undefined);
+      assert.equal(fresh.db.member('n1')?.host, world.node('n1').host);
+      assert.equal(tableOf(await fresh.db.joinNetwork('prod')).get('k'), 'v');
+    });
+  },
+);

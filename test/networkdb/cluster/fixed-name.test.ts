@@ -32,7 +32,7 @@ async function besideCrashLoop(world: World, work: () => Promise<void>): Promise
 }
 
 // @shows work-1
-test('a crash loop under a fixed name keeps no keys and holds up no flush', async () => {
+slow('a crash loop under a fixed name keeps no keys and holds up no flush', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     const [network, other] = await joinAll(world);
     await besideCrashLoop(world, async () => {

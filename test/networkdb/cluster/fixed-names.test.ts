@@ -15,31 +15,34 @@ import { hostOf, joinAll, startReplica } from '../node/readiness/replicas.ts';
 const ONLY_GOSSIP = { probe: { intervalMs: 600_000 }, pushPull: { intervalMs: 600_000 } };
 
 for (const uptimeMs of [0, 3_000]) {
-  test(`a new member does not go back to the address of a process that crashed after ${uptimeMs} ms`, async () => {
-    await simulate({ nodes: 3 }, async (world) => {
-      await joinAll(world);
-      await world.sleep(uptimeMs);
-      const [seed, former, outdated] = [world.node('n1'), world.node('n2'), world.node('n3')];
-      world.partition([[outdated]]);
-      former.crash();
-      const receiver = await world.spawn({ name: 'n2', join: [seed] });
-      const received: string[] = [];
-      const joined = await receiver.db.joinNetwork('prod', { waitForSync: false });
-      joined.channel('news', utf8()).subscribe(({ message }) => void received.push(message));
-      await world.until(() => seed.db.member('n2')?.host === receiver.host);
-      const sender = await world.spawn({ join: [seed] });
-      const network = await sender.db.joinNetwork('prod', { waitForSync: false });
+  slow(
+    `a new member does not go back to the address of a process that crashed after ${uptimeMs} ms`,
+    async () => {
+      await simulate({ nodes: 3 }, async (world) => {
+        await joinAll(world);
+        await world.sleep(uptimeMs);
+        const [seed, former, outdated] = [world.node('n1'), world.node('n2'), world.node('n3')];
+        world.partition([[outdated]]);
+        former.crash();
+        const receiver = await world.spawn({ name: 'n2', join: [seed] });
+        const received: string[] = [];
+        const joined = await receiver.db.joinNetwork('prod', { waitForSync: false });
+        joined.channel('news', utf8()).subscribe(({ message }) => void received.push(message));
+        await world.until(() => seed.db.member('n2')?.host === receiver.host);
+        const sender = await world.spawn({ join: [seed] });
+        const network = await sender.db.joinNetwork('prod', { waitForSync: false });
 
-      world.partition([[receiver]]);
-      await outdated.db.join([sender.host]);
-      await world.sleep(1_000);
-      assert.equal(sender.db.member('n2')?.host, receiver.host);
-      world.heal();
-      await world.until(() => network.peers().includes('n2'), { withinMs: 3_000 });
-      await network.channel('news', utf8()).publish('delivered');
-      await world.until(() => received.includes('delivered'), { withinMs: 3_000 });
-    });
-  });
+        world.partition([[receiver]]);
+        await outdated.db.join([sender.host]);
+        await world.sleep(1_000);
+        assert.equal(sender.db.member('n2')?.host, receiver.host);
+        world.heal();
+        await world.until(() => network.peers().includes('n2'), { withinMs: 3_000 });
+        await network.channel('news', utf8()).publish('delivered');
+        await world.until(() => received.includes('delivered'), { withinMs: 3_000 });
+      });
+    },
+  );
 }
 
 test('a name moves to a process whose clock is behind, also on members that only hear of it', async () => {
@@ -97,35 +100,38 @@ slow(
   },
 );
 
-test('a restart at one address is ready at once beside a member that missed the end of the stop', async () => {
-  await simulate({ seed: 1, nodes: 3, network: { latencyMs: 10 } }, async (world) => {
-    const networks = await joinAll(world);
-    await world.sleep(3_000);
-    const [seed, former, uninformed] = [world.node('n1'), world.node('n2'), world.node('n3')];
-    // A stop announces its leave twice: first to the tables, and then to the membership layer.
-    const stopping = former.stop();
-    await world.until(() => !networks[2]!.peers().includes('n2'));
-    assert.equal(uninformed.db.member('n2')?.state, 'alive');
-    world.partition([[uninformed]]);
-    await stopping;
-    await world.sleep(1_000);
-    const { db } = await world.spawn({ name: 'n2', host: former.host, join: [seed] });
-    world.heal();
-    const beganAt = world.now;
-    const network = await db.joinNetwork('prod');
-    await network.ready();
-    assert.ok(world.now - beganAt < 1_000, `${world.now - beganAt} ms`);
-    network.table('t', utf8()).set('k', 'v');
-    await network.flush();
-    assert.equal(networks[2]!.table('t', utf8()).get('k'), 'v');
-  });
-});
+slow(
+  'a restart at one address is ready at once beside a member that missed the end of the stop',
+  async () => {
+    await simulate({ seed: 1, nodes: 3, network: { latencyMs: 10 } }, async (world) => {
+      const networks = await joinAll(world);
+      await world.sleep(3_000);
+      const [seed, former, uninformed] = [world.node('n1'), world.node('n2'), world.node('n3')];
+      // A stop announces its leave twice: first to the tables, and then to the membership layer.
+      const stopping = former.stop();
+      await world.until(() => !networks[2]!.peers().includes('n2'));
+      assert.equal(uninformed.db.member('n2')?.state, 'alive');
+      world.partition([[uninformed]]);
+      await stopping;
+      await world.sleep(1_000);
+      const { db } = await world.spawn({ name: 'n2', host: former.host, join: [seed] });
+      world.heal();
+      const beganAt = world.now;
+      const network = await db.joinNetwork('prod');
+      await network.ready();
+      assert.ok(world.now - beganAt < 1_000, `${world.now - beganAt} ms`);
+      network.table('t', utf8()).set('k', 'v');
+      await network.flush();
+      assert.equal(networks[2]!.table('t', utf8()).get('k'), 'v');
+    });
+  },
+);
 
 for (const [who, name] of [
   ['a joiner', 'n4'],
   ['the new address of a restarted member', 'n3'],
 ] as const) {
-  test(`a member that hears of ${who} long after its request answers at once`, async () => {
+  slow(`a member that hears of ${who} long after its request answers at once`, async () => {
     await simulate({ nodes: 3, config: ONLY_GOSSIP }, async (world) => {
       await joinAll(world);
       const [seed, uninformed] = [world.node('n1'), world.node('n2')];

@@ -162,7 +162,7 @@ test('a newer write cancels a pending rewrite', () => {
   assert.equal(written(m.nodes), 0);
 });
 
-test('a key is rewritten at most once per 30 s, and earlier rewrites are deferred', () => {
+slow('a key is rewritten at most once per 30 s, and earlier rewrites are deferred', () => {
   const m = mixed(['zulu', 'other'], ['go']);
   const [go] = m.go;
   assert.ok(go);
@@ -209,7 +209,7 @@ test('a delete that wins a collision is rewritten as a delete', () => {
   assert.equal(written(m.nodes), 1);
 });
 
-test('nothing is rewritten or forwarded on a network without Go nodes', () => {
+slow('nothing is rewritten or forwarded on a network without Go nodes', () => {
   const m = mixed(['a', 'b', 'c'], []);
   alignClocks(m);
   for (const node of m.nodes) node.engine.writer.set(at('k'), encode(`of ${node.localName}`));

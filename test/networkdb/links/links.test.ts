@@ -96,7 +96,7 @@ test('a small item passes a large one on another lane', async () => {
   );
 });
 
-test('many large items at once all arrive', async () => {
+slow('many large items at once all arrive', async () => {
   const [wires, a, b] = pair();
   for (let i = 0; i < 40; i += 1) {
     a.links.send('b', laneId(LANE.writes, 'n', `${i}`), numbered(i, i < 5 ? 3_000_000 : 100_000));
@@ -284,8 +284,11 @@ async function keptItems(everyMs: number): Promise<{ most: number; releases: num
   return { most, releases };
 }
 
-test('a busy link soon lets go of what has arrived, and a calm one acknowledges once a second', async () => {
-  const [busy, calm] = [await keptItems(2), await keptItems(50)];
-  assert.ok(busy.most < 100 && busy.releases < 16, JSON.stringify(busy));
-  assert.ok(calm.releases <= 2, JSON.stringify(calm));
-});
+slow(
+  'a busy link soon lets go of what has arrived, and a calm one acknowledges once a second',
+  async () => {
+    const [busy, calm] = [await keptItems(2), await keptItems(50)];
+    assert.ok(busy.most < 100 && busy.releases < 16, JSON.stringify(busy));
+    assert.ok(calm.releases <= 2, JSON.stringify(calm));
+  },
+);

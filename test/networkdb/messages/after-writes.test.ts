@@ -66,21 +66,24 @@ async function withMembers(
 }
 
 // @shows messages-7
-test("with afterWrites, a message, a request and a reply follow their sender's writes", async () => {
-  await withMembers(async ([a, b, c], world) => {
-    const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
-    for (const [at, key] of keys.entries()) {
-      await announce(a.network, key, 'x'.repeat(at === 7 ? 100_000 : 1));
-      await world.sleep(at < 5 ? 300 : 1);
-    }
-    for (const key of ['small', 'large', 'throw']) {
-      b.table.set(key, 1);
-      assert.equal((await b.service.call('n3', key).catch(() => 'throw')).trim(), key);
-      assert.ok(b.table.has(`re ${key}`));
-    }
-    assert.deepEqual([b.heard, c.heard, a.lost], [keys, keys, []]);
-  });
-});
+slow(
+  "with afterWrites, a message, a request and a reply follow their sender's writes",
+  async () => {
+    await withMembers(async ([a, b, c], world) => {
+      const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
+      for (const [at, key] of keys.entries()) {
+        await announce(a.network, key, 'x'.repeat(at === 7 ? 100_000 : 1));
+        await world.sleep(at < 5 ? 300 : 1);
+      }
+      for (const key of ['small', 'large', 'throw']) {
+        b.table.set(key, 1);
+        assert.equal((await b.service.call('n3', key).catch(() => 'throw')).trim(), key);
+        assert.ok(b.table.has(`re ${key}`));
+      }
+      assert.deepEqual([b.heard, c.heard, a.lost], [keys, keys, []]);
+    });
+  },
+);
 
 // @shows messages-7
 test('what cannot follow its writes is reported as lost or fails, and never arrives early', async () => {

@@ -54,7 +54,7 @@ for (const lifetime of LIFETIMES) {
     },
   );
 
-  test(`of two touches the later deadline wins, without a conflict: ${lifetime}`, async () => {
+  slow(`of two touches the later deadline wins, without a conflict: ${lifetime}`, async () => {
     await simulate({ nodes: 3, checks: true }, async (world) => {
       const all = await openAll(world, { lifetime });
       all[0]!.set('k', 'v');

@@ -6,6 +6,7 @@ import type { GossipError, Table } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 const HOUR = 3_600_000;
 const WITH_FILE = { seed: 1, nodes: 1, config: { tables: { file: '/tables' } } };
@@ -32,7 +33,7 @@ async function fill(world: World): Promise<Table<string>> {
 }
 
 for (const route of ['a link', 'packets'])
-  test(`a member that stores a write as expired is no holder, asked by ${route}`, async () => {
+  slow(`a member that stores a write as expired is no holder, asked by ${route}`, async () => {
     await simulate({ seed: 1, nodes: 3 }, async (world) => {
       const [writer, , ahead] = world.nodes as [SimNode, SimNode, SimNode];
       const [tokens] = await Promise.all(world.nodes.map(tokensOf));

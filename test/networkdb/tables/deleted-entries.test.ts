@@ -94,34 +94,37 @@ test('a replica that starts from an old file keeps the entries that were touched
 });
 
 // @shows lifetimes-15
-test('each side of a partition keeps what the other wrote and touched, and deletes what it deleted', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const sides = [await start(world), await start(world)];
-    for (const [at, { flags, sessions }] of sides.entries()) {
-      flags.set(`deleted-${at}`, 'x');
-      sessions.set(`touched-${at}`, 'x');
-      sessions.set(`ended-${at}`, 'x');
-      sessions.touch(`ended-${at}`, { ttlMs: LONG_MS });
-    }
-    await world.until(() => sides.every(({ sessions }) => sessions.size === 4));
-    await world.sleep(100);
-    world.partition(sides.map(({ node }) => [node]));
-    await Promise.all(
-      sides.map(async ({ flags, sessions }, at) => {
-        flags.set(`written-${at}`, 'x');
-        flags.delete(`deleted-${1 - at}`);
-        sessions.delete(`ended-${1 - at}`);
-        for (const table of [flags, sessions]) await overflow(world, table);
-        await keepTouching(world, sessions, `touched-${at}`);
-      }),
-    );
-    await heal(world);
-    for (const { flags, sessions } of sides) {
-      assert.deepEqual(keysOf(flags), ['written-0', 'written-1']);
-      assert.deepEqual(keysOf(sessions), ['touched-0', 'touched-1']);
-    }
-  });
-});
+slow(
+  'each side of a partition keeps what the other wrote and touched, and deletes what it deleted',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const sides = [await start(world), await start(world)];
+      for (const [at, { flags, sessions }] of sides.entries()) {
+        flags.set(`deleted-${at}`, 'x');
+        sessions.set(`touched-${at}`, 'x');
+        sessions.set(`ended-${at}`, 'x');
+        sessions.touch(`ended-${at}`, { ttlMs: LONG_MS });
+      }
+      await world.until(() => sides.every(({ sessions }) => sessions.size === 4));
+      await world.sleep(100);
+      world.partition(sides.map(({ node }) => [node]));
+      await Promise.all(
+        sides.map(async ({ flags, sessions }, at) => {
+          flags.set(`written-${at}`, 'x');
+          flags.delete(`deleted-${1 - at}`);
+          sessions.delete(`ended-${1 - at}`);
+          for (const table of [flags, sessions]) await overflow(world, table);
+          await keepTouching(world, sessions, `touched-${at}`);
+        }),
+      );
+      await heal(world);
+      for (const { flags, sessions } of sides) {
+        assert.deepEqual(keysOf(flags), ['written-0', 'written-1']);
+        assert.deepEqual(keysOf(sessions), ['touched-0', 'touched-1']);
+      }
+    });
+  },
+);
 
 // @shows rare-3
 test('an entry returns with a warning if it was touched in a partition and its tombstone is evicted', async () => {
@@ -284,22 +287,27 @@ slow('entries that a wrong date has ended are not taken for deleted after a rest
 });
 
 // @shows deletes-4
-test('deletes in one table do not evict a tombstone of another, which beats any touch', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const [here, there] = [await start(world), await start(world)];
-    here.sessions.set('alice', 'x');
-    await world.until(() => there.sessions.has('alice'));
-    world.partition([[here.node], [there.node]]);
-    here.sessions.delete('alice');
-    there.sessions.touch('alice', { ttlMs: LONG_MS });
-    for (const { flags } of [here, there]) await overflow(world, flags);
-    await world.sleep(30_000);
-    await heal(world);
-    assert.deepEqual([here.sessions.size, there.sessions.size], [0, 0]);
-    const compared = (): unknown =>
-      [here, there].map(({ node }) => node.db.stats().tables.counters['tables.comparisons.begun']);
-    const before = compared();
-    await world.sleep(60_000);
-    assert.deepEqual(compared(), before, 'both keep the same tombstones');
-  });
-});
+slow(
+  'deletes in one table do not evict a tombstone of another, which beats any touch',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const [here, there] = [await start(world), await start(world)];
+      here.sessions.set('alice', 'x');
+      await world.until(() => there.sessions.has('alice'));
+      world.partition([[here.node], [there.node]]);
+      here.sessions.delete('alice');
+      there.sessions.touch('alice', { ttlMs: LONG_MS });
+      for (const { flags } of [here, there]) await overflow(world, flags);
+      await world.sleep(30_000);
+      await heal(world);
+      assert.deepEqual([here.sessions.size, there.sessions.size], [0, 0]);
+      const compared = (): unknown =>
+        [here, there].map(
+          ({ node }) => node.db.stats().tables.counters['tables.comparisons.begun'],
+        );
+      const before = compared();
+      await world.sleep(60_000);
+      assert.deepEqual(compared(), before, 'both keep the same tombstones');
+    });
+  },
+);

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { json, type Schema } from '../../../src/index.ts';
 import { withUnknownFields } from '../../../src/networkdb/replica/values/unknown-fields.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import { slow } from '../../support/slow.ts';
 
 type Fields = Record<string, unknown>;
 type Check = (value: unknown) => unknown;
@@ -157,13 +158,16 @@ test('the schema does not run for a write that drops nothing, and a few times fo
   assert.ok(runsAtFirst === 0 && runs <= 7, `${runsAtFirst} and ${runs} runs`);
 });
 
-test('an unknown field is found wherever it stands in a long list that is otherwise unchanged', () => {
-  const written = Array.from({ length: 100 }, (_, id) => ({ on: true, id }));
-  for (const { id } of written) {
-    const stored = written.map((item) => (item.id === id ? { ...item, x: 1 } : item));
-    assert.deepEqual(storedAfter(listOf(knowing('id')), stored, written), stored, `item ${id}`);
-  }
-});
+slow(
+  'an unknown field is found wherever it stands in a long list that is otherwise unchanged',
+  () => {
+    const written = Array.from({ length: 100 }, (_, id) => ({ on: true, id }));
+    for (const { id } of written) {
+      const stored = written.map((item) => (item.id === id ? { ...item, x: 1 } : item));
+      assert.deepEqual(storedAfter(listOf(knowing('id')), stored, written), stored, `item ${id}`);
+    }
+  },
+);
 
 test('an unreadable value keeps its unknown fields only if it has all fields of the new one', () => {
   assert.deepEqual(storedAfter(Flag, { no: true, percent: 5 }, { on: true }), { on: true });

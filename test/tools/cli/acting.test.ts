@@ -109,7 +109,7 @@ slow('an empty table keeps the kind with which any member has opened it', async 
   await shop.close();
 });
 
-test('import refuses text in a table of JSON, unless it is meant', async () => {
+slow('import refuses text in a table of JSON, unless it is meant', async () => {
   const shop = await Shop.of(1);
   shop.flags(1).set('checkout', true);
   const input = fileOf(flag('checkout', 'False'));

@@ -1,6 +1,5 @@
 // How the commands and the page tell the cause of an incident from its effects.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
@@ -47,7 +46,7 @@ function assertProblems(roles: readonly Role[], expected: readonly string[]): Pr
   });
 }
 
-test('doctor and the page name the cause first, and say what depends on it', () =>
+slow('doctor and the page name the cause first, and say what depends on it', () =>
   during([{ calls: ['api'] }, { is: 'api', calls: ['orders'] }, { is: 'orders' }], async (shop) => {
     const [cause, , effect, fix] = (await shop.run(['doctor'])).output.split('\n');
     assert.match(cause!, /^service: calls to shop\/orders fail: [^;]*$/);
@@ -63,7 +62,8 @@ test('doctor and the page name the cause first, and say what depends on it', () 
       services.map(({ name }) => name),
       ['shop/orders', 'shop/api'],
     );
-  }));
+  }),
+);
 
 slow('a chain of failing services begins at its end, also if that has no instance', () =>
   assertProblems(

@@ -141,7 +141,7 @@ async function setWhile(shop: Shop, happen: () => void): Promise<CommandResult> 
   return run(shop, SET, (count) => count === dials - 3 && happen());
 }
 
-test('a member that crashes is reported, although another stops meanwhile', async () => {
+slow('a member that crashes is reported, although another stops meanwhile', async () => {
   const shop = await filledShop();
   const { exitCode, output } = await setWhile(shop, () => {
     void shop.node(2).db.close();

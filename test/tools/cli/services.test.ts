@@ -220,7 +220,7 @@ slow(
   },
 );
 
-test('an empty service counts only for a reader that needs it, and is on its network', async () => {
+slow('an empty service counts only for a reader that needs it, and is on its network', async () => {
   const shop = await Shop.of(1);
   const network = shop.node(1).db.network('shop')!;
   assert.throws(() => registry(network, 'orders', json(), { optional: 'yes' as never }), {
@@ -244,27 +244,30 @@ test('an empty service counts only for a reader that needs it, and is on its net
   await shop.close();
 });
 
-test('the totals of calls outlast their services, also for a call that ends after the close', async () => {
-  const shop = await Shop.of(3);
-  for (const number of [2, 3]) open(shop, number).register(number);
-  await shop.sleep(1_000);
-  for (const round of [1, 2]) {
-    const orders = open(shop, 1);
-    let tries = 0;
-    await settleFully(
-      shop,
-      orders.run(() => assert.ok((tries += 1) > 1), { retryIf: () => true }),
-    );
-    const late = orders.run(() => orders.close().then(() => assert.fail('too late')));
-    await assert.rejects(settleFully(shop, late), /too late/);
-    assert.deepEqual(totalsOf(shop, 1), {
-      empty_services: 0,
-      failing_open_services: 0,
-      calls_total: 2 * round,
-      retries_total: round,
-      failures_total: round,
-      call_duration_seconds_count: 2 * round,
-    });
-  }
-  await shop.close();
-});
+slow(
+  'the totals of calls outlast their services, also for a call that ends after the close',
+  async () => {
+    const shop = await Shop.of(3);
+    for (const number of [2, 3]) open(shop, number).register(number);
+    await shop.sleep(1_000);
+    for (const round of [1, 2]) {
+      const orders = open(shop, 1);
+      let tries = 0;
+      await settleFully(
+        shop,
+        orders.run(() => assert.ok((tries += 1) > 1), { retryIf: () => true }),
+      );
+      const late = orders.run(() => orders.close().then(() => assert.fail('too late')));
+      await assert.rejects(settleFully(shop, late), /too late/);
+      assert.deepEqual(totalsOf(shop, 1), {
+        empty_services: 0,
+        failing_open_services: 0,
+        calls_total: 2 * round,
+        retries_total: round,
+        failures_total: round,
+        call_duration_seconds_count: 2 * round,
+      });
+    }
+    await shop.close();
+  },
+);

@@ -35,7 +35,7 @@ async function watched() {
 }
 
 for (const moment of ['before', 'after']) {
-  test(`a kill just ${moment} a survey is not blamed on a firewall`, async () => {
+  slow(`a kill just ${moment} a survey is not blamed on a firewall`, async () => {
     const { shop, client, survey, close } = await watched();
     let found = await survey();
     await shop.kill(1);
@@ -130,7 +130,7 @@ for (const address of ['its', 'another']) {
   const restart = (shop: Shop) =>
     shop.add({ nodeName: 'd3' }, address === 'its' ? shop.node(3).host : undefined);
 
-  test(`quick kills are listed one by one, with restarts at ${address} address`, async () => {
+  slow(`quick kills are listed one by one, with restarts at ${address} address`, async () => {
     const shop = await joinedByThird();
     for (const number of [3, 4]) {
       await shop.kill(number);
@@ -142,19 +142,22 @@ for (const address of ['its', 'another']) {
     await shop.close();
   });
 
-  test(`a kill that a frozen member reports after the restart at ${address} address is listed once`, async () => {
-    const shop = await joinedByThird();
-    shop.node(2).runtime.pause(35_000);
-    await shop.kill(3);
-    await shop.sleep(38_000);
-    await restart(shop);
-    await shop.sleep(20_000);
-    assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join']);
-    await shop.close();
-  });
+  slow(
+    `a kill that a frozen member reports after the restart at ${address} address is listed once`,
+    async () => {
+      const shop = await joinedByThird();
+      shop.node(2).runtime.pause(35_000);
+      await shop.kill(3);
+      await shop.sleep(38_000);
+      await restart(shop);
+      await shop.sleep(20_000);
+      assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join']);
+      await shop.close();
+    },
+  );
 }
 
-test('a hung process fails before its successor at another address joins', async () => {
+slow('a hung process fails before its successor at another address joins', async () => {
   const shop = await joinedByThird();
   const seeds = [shop.node(1).host, shop.node(2).host];
   shop.node(3).runtime.pause(20_000);
@@ -176,7 +179,7 @@ slow('a process that freezes twice fails twice', async () => {
   await shop.close();
 });
 
-test('a kill is listed even if the restart comes before any suspicion', async () => {
+slow('a kill is listed even if the restart comes before any suspicion', async () => {
   const shop = await joinedByThird();
   await shop.kill(3);
   await shop.add({ nodeName: 'd3' }, shop.node(3).host);

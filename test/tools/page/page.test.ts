@@ -88,27 +88,30 @@ slow(
   },
 );
 
-test('a table whose network has lost its last member is listed, and read from a keeper', async () => {
-  const shop = await Shop.of(3);
-  const networks = [];
-  for (const { db } of shop.dbs.slice(1)) {
-    const network = await shop.settle(db.joinNetwork('tenant'));
-    network.table('plans', json(), { lifetime: 'network' }).set(db.name, 1);
-    networks.push(network);
-  }
-  for (const network of networks) {
+slow(
+  'a table whose network has lost its last member is listed, and read from a keeper',
+  async () => {
+    const shop = await Shop.of(3);
+    const networks = [];
+    for (const { db } of shop.dbs.slice(1)) {
+      const network = await shop.settle(db.joinNetwork('tenant'));
+      network.table('plans', json(), { lifetime: 'network' }).set(db.name, 1);
+      networks.push(network);
+    }
+    for (const network of networks) {
+      await shop.sleep(3_000);
+      network.leave();
+    }
     await shop.sleep(3_000);
-    network.leave();
-  }
-  await shop.sleep(3_000);
-  const handler = pageOf(shop.node(1).db, { showValues: true });
-  const [listed] = (await viewOf(shop, handler)).tables;
-  assert.deepEqual([listed?.table, listed?.entries, listed?.standing], ['plans', 2, 'kept']);
-  const answer = await get(shop, handler, `/entries.json?${listed!.query}`);
-  const keys = (JSON.parse(answer) as EntriesAnswer).entries.map(({ key }) => key);
-  assert.deepEqual(keys, ['d2', 'd3']);
-  await shop.close();
-});
+    const handler = pageOf(shop.node(1).db, { showValues: true });
+    const [listed] = (await viewOf(shop, handler)).tables;
+    assert.deepEqual([listed?.table, listed?.entries, listed?.standing], ['plans', 2, 'kept']);
+    const answer = await get(shop, handler, `/entries.json?${listed!.query}`);
+    const keys = (JSON.parse(answer) as EntriesAnswer).entries.map(({ key }) => key);
+    assert.deepEqual(keys, ['d2', 'd3']);
+    await shop.close();
+  },
+);
 
 slow('viewers share one survey, and a page that nobody opens asks nothing', async () => {
   const shop = await Shop.of(2);
@@ -206,7 +209,7 @@ slow('members that may not be asked make the verdict unknown', async () => {
   await shop.close();
 });
 
-test('the page names the entries that a member keeps of a network that it has left', async () => {
+slow('the page names the entries that a member keeps of a network that it has left', async () => {
   const shop = await Shop.of(2);
   const network = await shop.settle(shop.node(2).db.joinNetwork('tenant'));
   network.table('t', json(), { lifetime: 'network' }).set('k', 1);

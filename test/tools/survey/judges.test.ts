@@ -51,13 +51,16 @@ for (const load of [QUIET, { callers: 5, instances: 4, perSecond: 1 }, { ...BUSY
 }
 
 for (const isRetried of [true, false]) {
-  test(`at one call a second, a dead instance is named within 80 s and stays named: ${isRetried ? 'GET' : 'POST'}`, () => {
-    const day = incident({ ...QUIET, isRetried }, [1], DEAD);
-    assert.ok(day.secondsUntil(['n1 fails']) <= 80);
-    for (let look = 0; look < 30; look += 1) assert.deepEqual(day.after(30_000), ['n1 fails']);
-    day.behaviour = healthy();
-    assert.ok(day.secondsUntil([]) <= 360);
-  });
+  slow(
+    `at one call a second, a dead instance is named within 80 s and stays named: ${isRetried ? 'GET' : 'POST'}`,
+    () => {
+      const day = incident({ ...QUIET, isRetried }, [1], DEAD);
+      assert.ok(day.secondsUntil(['n1 fails']) <= 80);
+      for (let look = 0; look < 30; look += 1) assert.deepEqual(day.after(30_000), ['n1 fails']);
+      day.behaviour = healthy();
+      assert.ok(day.secondsUntil([]) <= 360);
+    },
+  );
 }
 
 test('callers that each have little evidence add it up', () => {
@@ -136,7 +139,7 @@ test('long polls that start together are no hang', () => {
   }
 });
 
-test('failures in a row add up over callers', () => {
+slow('failures in a row add up over callers', () => {
   for (const seed of [1, 2, 3]) {
     const day = incident({ callers: 6, instances: 3, perSecond: 3, seed }, [1], DEAD);
     assert.ok(day.secondsUntil(['n1 fails']) <= 10);
@@ -161,7 +164,7 @@ test('a slow instance is named although each caller uses only the instance of it
   for (let look = 0; look < 20; look += 1) assert.deepEqual(day.after(10_000), ['n2 is slow']);
 });
 
-test('some callers are singled out only if the others clearly do not fail', () => {
+slow('some callers are singled out only if the others clearly do not fail', () => {
   const load = { callers: 4, instances: 3, perSecond: 8 };
   const day = incident(load, ALL, healthy(0.25));
   const found = Array.from({ length: 40 }, () => day.callsAfter(15_000).failing ?? []).flat();
@@ -201,7 +204,7 @@ test('beside frequent errors, a dead instance of a quiet service stays unnamed f
   assert.deepEqual(namedIn(incident(QUIET, [1], DEAD, healthy(0.1)), 6, 30_000), []);
 });
 
-test('a slow instance whose callers each make few calls is named only on and off', () => {
+slow('a slow instance whose callers each make few calls is named only on and off', () => {
   const day = incident({ ...QUIET, callers: 20 }, [1], SLOW);
   day.secondsUntil(['n1 is slow']);
   const looks = Array.from({ length: 40 }, () => day.after(30_000).join());

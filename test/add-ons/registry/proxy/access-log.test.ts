@@ -12,6 +12,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import type { ProxySummary } from '../../../../src/add-ons/registry/index.ts';
 import { until } from '../../../../testkit/until.ts';
+import { slow } from '../../../support/slow.ts';
 import type { Gateway } from './gateway.ts';
 import {
   ask,
@@ -55,26 +56,29 @@ async function logged(
   };
 }
 
-test('onEnd names the member that answered and all that were tried, also for an error', async (t) => {
-  const echoStatus = createServer(({ url }, response) =>
-    response.writeHead(Number(url!.slice(1))).end(),
-  );
-  const to = await logged(t, [CLOSED, echoStatus], {
-    route: ({ url }) => ({ only: ({ at }) => at === (url === '/closed' ? 0 : 1) }),
-  });
-  for (const path of ['/200', '/500', '/closed', '/../a']) await ask(to, { path });
-  await ask(to, { method: 'OPTIONS', headers: { 'max-forwards': '0' } });
-  assert.deepEqual(await to.lines(5), [
-    '/200 200 1 [1]',
-    '/500 500 1 [1]',
-    '/closed 502 null [0]',
-    '/../a 400 null []',
-    '/ 204 null []',
-  ]);
-  const retrying = await logged(t, [CLOSED, mirror], IN_ORDER);
-  await ask(retrying);
-  assert.deepEqual(await retrying.lines(1), ['/ 200 1 [0,1]']);
-});
+slow(
+  'onEnd names the member that answered and all that were tried, also for an error',
+  async (t) => {
+    const echoStatus = createServer(({ url }, response) =>
+      response.writeHead(Number(url!.slice(1))).end(),
+    );
+    const to = await logged(t, [CLOSED, echoStatus], {
+      route: ({ url }) => ({ only: ({ at }) => at === (url === '/closed' ? 0 : 1) }),
+    });
+    for (const path of ['/200', '/500', '/closed', '/../a']) await ask(to, { path });
+    await ask(to, { method: 'OPTIONS', headers: { 'max-forwards': '0' } });
+    assert.deepEqual(await to.lines(5), [
+      '/200 200 1 [1]',
+      '/500 500 1 [1]',
+      '/closed 502 null [0]',
+      '/../a 400 null []',
+      '/ 204 null []',
+    ]);
+    const retrying = await logged(t, [CLOSED, mirror], IN_ORDER);
+    await ask(retrying);
+    assert.deepEqual(await retrying.lines(1), ['/ 200 1 [0,1]']);
+  },
+);
 
 test('after a hedge, the member need not be the last that was tried', async (t) => {
   const second = createServer();

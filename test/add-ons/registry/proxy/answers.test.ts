@@ -328,7 +328,7 @@ test("a client that leaves ends the instance's request at any stage, and is no e
   assert.deepEqual([to.failures, inFlight(to)], [[], 0]);
 });
 
-test('an early answer reaches a client that still uploads', async (t) => {
+slow('an early answer reaches a client that still uploads', async (t) => {
   const to = await gateway(t, [(_, response) => response.writeHead(413).end('too large')]);
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   t.after(() => agent.destroy());

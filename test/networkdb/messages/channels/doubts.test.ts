@@ -31,17 +31,20 @@ async function withReaders(
 }
 
 // @shows messages-4
-test('a crash is reported to the readers on its network, also if the sender restarts at once', async () => {
-  for (const restarts of [false, true]) {
-    await withReaders(2, async ([receiver, sender], world) => {
-      const stranger = await reader(await world.spawn(), 'other');
-      sender.node.crash();
-      if (restarts) await world.restart(sender.node);
-      await world.sleep(15_000);
-      assert.deepEqual([receiver.missed, stranger.missed], [['n2'], []]);
-    });
-  }
-});
+slow(
+  'a crash is reported to the readers on its network, also if the sender restarts at once',
+  async () => {
+    for (const restarts of [false, true]) {
+      await withReaders(2, async ([receiver, sender], world) => {
+        const stranger = await reader(await world.spawn(), 'other');
+        sender.node.crash();
+        if (restarts) await world.restart(sender.node);
+        await world.sleep(15_000);
+        assert.deepEqual([receiver.missed, stranger.missed], [['n2'], []]);
+      });
+    }
+  },
+);
 
 // @shows messages-4
 test('a stop names the receiver that it could not reach, and only that one reports a loss', async () => {
@@ -209,20 +212,23 @@ slow(
 );
 
 // @shows messages-5
-test('a sender that stays silent is reported again after one minute, after two, and after four', async () => {
-  await withReaders(2, async ([receiver, sender], world) => {
-    world.partition([[sender.node]]);
-    const counts: number[] = [];
-    for (const waitMs of [30_000, 60_000, 60_000, 60_000, 60_000]) {
-      await world.sleep(waitMs);
-      counts.push(receiver.missed.length);
-    }
-    assert.deepEqual(counts, [1, 2, 3, 3, 4]);
-  });
-});
+slow(
+  'a sender that stays silent is reported again after one minute, after two, and after four',
+  async () => {
+    await withReaders(2, async ([receiver, sender], world) => {
+      world.partition([[sender.node]]);
+      const counts: number[] = [];
+      for (const waitMs of [30_000, 60_000, 60_000, 60_000, 60_000]) {
+        await world.sleep(waitMs);
+        counts.push(receiver.missed.length);
+      }
+      assert.deepEqual(counts, [1, 2, 3, 3, 4]);
+    });
+  },
+);
 
 // @shows messages-5
-test('a frozen subscriber is told, although the sender came and went meanwhile', async () => {
+slow('a frozen subscriber is told, although the sender came and went meanwhile', async () => {
   await withReaders(3, async ([frozen, other], world) => {
     frozen.node.pause(30_000);
     await world.sleep(20_000);
@@ -251,20 +257,23 @@ test('a subscription that lives through a leave of its network is told at the ne
   });
 });
 
-test('a joiner whose first packets are lost has missed nothing that was published before it was ready', async () => {
-  await withReaders(2, async ([sender, seed], world) => {
-    sender.node.every(20, () => void sender.channel.publish('price'));
-    const node = await world.spawn({ join: [seed.node] });
-    await world.until(() => sender.node.db.members().length === 3);
-    await world.sleep(50);
-    // The join stays open, and the sender hears of it only in the answer to its question.
-    seed.node.pause(600);
-    world.network.dropPacket = (_, to) => to.host === sender.node.host;
-    const joiner = reader(node);
-    await world.sleep(100);
-    world.network.dropPacket = null;
-    const { missed } = await joiner;
-    await world.sleep(2_000);
-    assert.deepEqual(missed, []);
-  });
-});
+slow(
+  'a joiner whose first packets are lost has missed nothing that was published before it was ready',
+  async () => {
+    await withReaders(2, async ([sender, seed], world) => {
+      sender.node.every(20, () => void sender.channel.publish('price'));
+      const node = await world.spawn({ join: [seed.node] });
+      await world.until(() => sender.node.db.members().length === 3);
+      await world.sleep(50);
+      // The join stays open, and the sender hears of it only in the answer to its question.
+      seed.node.pause(600);
+      world.network.dropPacket = (_, to) => to.host === sender.node.host;
+      const joiner = reader(node);
+      await world.sleep(100);
+      world.network.dropPacket = null;
+      const { missed } = await joiner;
+      await world.sleep(2_000);
+      assert.deepEqual(missed, []);
+    });
+  },
+);

@@ -83,7 +83,7 @@ slow("a slow watch on the sender's own node loses messages, and stays open", asy
   });
 });
 
-test('a loop of calls lets the event loop turn', async () => {
+slow('a loop of calls lets the event loop turn', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     await talkers(world);
     const channel = feedOf(world, 'n1');

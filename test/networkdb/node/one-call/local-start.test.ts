@@ -183,19 +183,22 @@ slow(
   },
 );
 
-test('the warning names a paused replica, and not a paused process of another service', async () => {
-  await play(async (world) => {
-    const paused = [
-      await readyWorker(world, 'blog', { key: 'b' }),
-      await readyWorker(world, 'shop'),
-    ];
-    await readyWorker(world, 'auth');
-    for (const { process } of paused) process.pause(LONG_MS);
-    const fresh = new Worker(world, 'shop');
-    await world.sleep(5_000);
-    assertToldEarly(fresh, /WARN_JOINING.*7947, which also called/);
-  });
-});
+slow(
+  'the warning names a paused replica, and not a paused process of another service',
+  async () => {
+    await play(async (world) => {
+      const paused = [
+        await readyWorker(world, 'blog', { key: 'b' }),
+        await readyWorker(world, 'shop'),
+      ];
+      await readyWorker(world, 'auth');
+      for (const { process } of paused) process.pause(LONG_MS);
+      const fresh = new Worker(world, 'shop');
+      await world.sleep(5_000);
+      assertToldEarly(fresh, /WARN_JOINING.*7947, which also called/);
+    });
+  },
+);
 
 slow('a replica that stays paused is waited for until it ends', async () => {
   await play(async (world) => {

@@ -107,7 +107,7 @@ for (const names of [['a'], ['a', 'b']]) {
   );
 }
 
-test('a newcomer without seeds waits for a worker that is blocked for 90 s', async () => {
+slow('a newcomer without seeds waits for a worker that is blocked for 90 s', async () => {
   await simulate({ seed: 1 }, async (world) => {
     const old = await startReplica(world, 1, [], RANGE);
     old.settings.set('checkout', 'on');

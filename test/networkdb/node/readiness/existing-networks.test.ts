@@ -197,7 +197,7 @@ test('a tables file counts as a copy only if it has entries of the network', asy
   }
 });
 
-test('what another waiting member has written is no copy after a restart', async () => {
+slow('what another waiting member has written is no copy after a restart', async () => {
   await simulate({}, async (world) => {
     const options = { ...EXISTING, tables: { file: '/tables' } };
     const writer = await startReplica(world, 1, [hostOf(1)], EXISTING);
@@ -261,7 +261,7 @@ for (const [how, depart] of Object.entries(DEPARTURES)) {
   );
 
   // @shows joins-8
-  test(`what a waiting member hands over when it ${how} is no copy`, async () => {
+  slow(`what a waiting member hands over when it ${how} is no copy`, async () => {
     await simulate({}, async (world) => {
       const first = await startReplica(world, 1, [hostOf(1)], EXISTING);
       const second = await startReplica(world, 2, [hostOf(1)], EXISTING);

@@ -39,7 +39,7 @@ slow('a new member on the smaller side keeps waiting when its lookups begin to f
   });
 });
 
-test('so does one that knows the silent hosts only from its last answer', async () => {
+slow('so does one that knows the silent hosts only from its last answer', async () => {
   await simulate({}, async (world) => {
     const others = await Promise.all([1, 2].map((at) => startReplica(world, at, [hostOf(1)])));
     others[0]!.settings.set('vat', '19');

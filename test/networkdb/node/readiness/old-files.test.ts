@@ -58,24 +58,27 @@ async function stopInTurn(world: World): Promise<[MemoryFiles, MemoryFiles, Memo
 }
 
 // @shows flush-13
-test('old files wait for the host of a newer one, and so does a member without a file', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const disks = await stopInTurn(world);
-    const pods = [start(world, 0, disks[0]), start(world, 1, null)];
-    await world.sleep(20_000);
-    assert.deepEqual(
-      pods.map((it) => it.token()),
-      [null, null],
-    );
-    pods.push(start(world, 2, disks[2]));
-    await world.sleep(5_000);
-    assert.deepEqual(
-      pods.map((it) => it.token()),
-      ['revoked', 'revoked', 'revoked'],
-    );
-    assert.doesNotMatch(pods.flatMap((it) => it.warnings).join(), /is ready on/);
-  });
-});
+slow(
+  'old files wait for the host of a newer one, and so does a member without a file',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const disks = await stopInTurn(world);
+      const pods = [start(world, 0, disks[0]), start(world, 1, null)];
+      await world.sleep(20_000);
+      assert.deepEqual(
+        pods.map((it) => it.token()),
+        [null, null],
+      );
+      pods.push(start(world, 2, disks[2]));
+      await world.sleep(5_000);
+      assert.deepEqual(
+        pods.map((it) => it.token()),
+        ['revoked', 'revoked', 'revoked'],
+      );
+      assert.doesNotMatch(pods.flatMap((it) => it.warnings).join(), /is ready on/);
+    });
+  },
+);
 
 slow(
   'an old file starts alone after two minutes with a warning, and is then no longer old',

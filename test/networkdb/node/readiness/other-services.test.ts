@@ -150,26 +150,29 @@ for (const [where, billingAt] of [
   ['another host', 2],
   ['its own host', 1],
 ] as const) {
-  test(`a running member waits for a frozen replica on ${where}, whose port it had once found closed`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const hosts = [1, billingAt, 3];
-      // An idle process makes the host exist, so that its ports refuse connections.
-      world.start('idle', () => new Promise(() => undefined), { host: hostOf(2) });
-      await (await start(world, 'shop', 3, [3])).network.ready();
-      const shop = await start(world, 'shop', 1, hosts);
-      await shop.network.ready();
-      await world.sleep(1_000);
-      const billing = await start(world, 'billing', billingAt, hosts);
-      await billing.network.ready();
-      billing.rates.set('vat', '19');
-      await world.sleep(1_000);
-      billing.process.pause(20_000);
-      await world.until(() => shop.db.members().length === 2);
-      const network = await shop.db.joinNetwork('billing', { waitForSync: false });
-      await network.ready({ timeoutMs: 60_000 });
-      assert.equal(network.table('rates', utf8(), { lifetime: 'network' }).get('vat'), '19');
-    });
-  });
+  slow(
+    `a running member waits for a frozen replica on ${where}, whose port it had once found closed`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const hosts = [1, billingAt, 3];
+        // An idle process makes the host exist, so that its ports refuse connections.
+        world.start('idle', () => new Promise(() => undefined), { host: hostOf(2) });
+        await (await start(world, 'shop', 3, [3])).network.ready();
+        const shop = await start(world, 'shop', 1, hosts);
+        await shop.network.ready();
+        await world.sleep(1_000);
+        const billing = await start(world, 'billing', billingAt, hosts);
+        await billing.network.ready();
+        billing.rates.set('vat', '19');
+        await world.sleep(1_000);
+        billing.process.pause(20_000);
+        await world.until(() => shop.db.members().length === 2);
+        const network = await shop.db.joinNetwork('billing', { waitForSync: false });
+        await network.ready({ timeoutMs: 60_000 });
+        assert.equal(network.table('rates', utf8(), { lifetime: 'network' }).get('vat'), '19');
+      });
+    },
+  );
 }
 
 slow(

@@ -203,19 +203,22 @@ slow(
   },
 );
 
-test('the wait names the member and its cure, in a warning and in a timeout, and the network stays joined', async () => {
-  await withSilentHolder(async (_, { db }) => {
-    const messages: string[] = [];
-    db.on('warning', ({ code, message }) => code === 'WARN_JOINING' && messages.push(message));
-    const cure = /networkdb forget holder/;
-    const joined = db.joinNetwork('tenant', { timeoutMs: 15_000 });
-    await assert.rejects(joined, { code: 'ERR_TIMEOUT', message: cure });
-    assert.match(messages.join(), cure);
-    assert.equal(db.network('tenant')?.standing, 'joining');
-  });
-});
+slow(
+  'the wait names the member and its cure, in a warning and in a timeout, and the network stays joined',
+  async () => {
+    await withSilentHolder(async (_, { db }) => {
+      const messages: string[] = [];
+      db.on('warning', ({ code, message }) => code === 'WARN_JOINING' && messages.push(message));
+      const cure = /networkdb forget holder/;
+      const joined = db.joinNetwork('tenant', { timeoutMs: 15_000 });
+      await assert.rejects(joined, { code: 'ERR_TIMEOUT', message: cure });
+      assert.match(messages.join(), cure);
+      assert.equal(db.network('tenant')?.standing, 'joining');
+    });
+  },
+);
 
-test('the wait ends when the port of the member is closed', async () => {
+slow('the wait ends when the port of the member is closed', async () => {
   await withSilentHolder(async (world, { db }, holder) => {
     const network = await db.joinNetwork('tenant', AT_ONCE);
     holder.crash();

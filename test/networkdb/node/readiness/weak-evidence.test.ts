@@ -53,44 +53,50 @@ async function readyAlone(world: World, fault: 'silence' | 'lookup'): Promise<Re
   return next;
 }
 
-test('the hosts of members that have left are no side of a partition, also for later members', async () => {
-  await simulate({ seed: 1 }, async (world) => {
-    const [survivor, ...others] = await startAll(world, 1, 2, 3);
-    for (const { db } of others) await db.stop();
-    world.partition([[2, 3].map(hostOf)]);
-    await world.sleep(60_000);
-    list(world, 1, 2, 3, 4);
-    await (await startReplica(world, 4, ['members'])).network.ready({ timeoutMs: 3_000 });
-    await survivor!.db.stop();
-    list(world, 2, 3, 4, 5);
-    const last = await startReplica(world, 5, ['members']);
-    await last.network.ready({ timeoutMs: 3_000 });
-    assert.equal(last.settings.get('vat'), '19');
-  });
-});
+slow(
+  'the hosts of members that have left are no side of a partition, also for later members',
+  async () => {
+    await simulate({ seed: 1 }, async (world) => {
+      const [survivor, ...others] = await startAll(world, 1, 2, 3);
+      for (const { db } of others) await db.stop();
+      world.partition([[2, 3].map(hostOf)]);
+      await world.sleep(60_000);
+      list(world, 1, 2, 3, 4);
+      await (await startReplica(world, 4, ['members'])).network.ready({ timeoutMs: 3_000 });
+      await survivor!.db.stop();
+      list(world, 2, 3, 4, 5);
+      const last = await startReplica(world, 5, ['members']);
+      await last.network.ready({ timeoutMs: 3_000 });
+      assert.equal(last.settings.get('vat'), '19');
+    });
+  },
+);
 
 for (const fault of ['silence', 'lookup'] as const) {
   // @shows limit-1
-  test(`a member that its file has let past the ${fault} starts further networks at once, and warns`, async () => {
-    await simulate({ seed: 1 }, async (world) => {
-      const { db, warnings } = await readyAlone(world, fault);
-      const warnsOf = async (network: string): Promise<boolean> => {
-        await world.sleep(70_000);
-        const { length } = warnings;
-        await db.joinNetwork(network, { timeoutMs: 500 });
-        await world.sleep(1);
-        return warnings.includes('WARN_READY_ALONE', length);
-      };
-      assert.equal(await warnsOf('second'), true);
-      world.heal();
-      world.names.setFailing(false);
-      await startReplica(world, 2, ['members']);
-      assert.equal(await warnsOf('third'), false);
-    });
-  });
+  slow(
+    `a member that its file has let past the ${fault} starts further networks at once, and warns`,
+    async () => {
+      await simulate({ seed: 1 }, async (world) => {
+        const { db, warnings } = await readyAlone(world, fault);
+        const warnsOf = async (network: string): Promise<boolean> => {
+          await world.sleep(70_000);
+          const { length } = warnings;
+          await db.joinNetwork(network, { timeoutMs: 500 });
+          await world.sleep(1);
+          return warnings.includes('WARN_READY_ALONE', length);
+        };
+        assert.equal(await warnsOf('second'), true);
+        world.heal();
+        world.names.setFailing(false);
+        await startReplica(world, 2, ['members']);
+        assert.equal(await warnsOf('third'), false);
+      });
+    },
+  );
 }
 
-test('a ready member of another service does not excuse a name that does not exist', async () => {
+slow('a ready member of another service does not excuse a name that does not exist', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startAll(world, 3);
     const other = await world.spawn({ name: 'other', host: hostOf(1), join: false });
@@ -133,7 +139,7 @@ test('a ready member of another service does not excuse a failed lookup', async 
   });
 });
 
-test('a host that was silent for long keeps its doubt for a while when DNS drops it', async () => {
+slow('a host that was silent for long keeps its doubt for a while when DNS drops it', async () => {
   await simulate({ seed: 1 }, async (world) => {
     await startAll(world, 1);
     cutOff(world, 1);

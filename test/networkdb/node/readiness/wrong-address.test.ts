@@ -27,7 +27,7 @@ slow('a member stays joining beside a seed that has the same advertised address'
   });
 });
 
-test("with silentSeeds 'ignore' it becomes ready, and says that it is alone and why", async () => {
+slow("with silentSeeds 'ignore' it becomes ready, and says that it is alone and why", async () => {
   await simulate({ seed: 1 }, async (world) => {
     const fresh = await twins(world, { silentSeeds: 'ignore' });
     await fresh.ready;

@@ -117,21 +117,24 @@ slow(
   },
 );
 
-test('a writer that has left the network is told too, whoever holds its entry at the heal', async () => {
-  for (const side of [['n1'], ['n1', 'n3']])
-    await simulate({ nodes: 3 }, async (world) => {
-      const told: string[] = [];
-      const [first, second] = await Promise.all(world.nodes.map((it) => open(it, LASTING, told)));
-      world.partition([side]);
-      create(first!);
-      world.node('n1').db.network('prod')?.leave();
-      await world.sleep(500);
-      set(second!);
-      world.heal();
-      await world.sleep(8_000);
-      assert.deepEqual(told, ['n1: n2 beat n1']);
-    });
-});
+slow(
+  'a writer that has left the network is told too, whoever holds its entry at the heal',
+  async () => {
+    for (const side of [['n1'], ['n1', 'n3']])
+      await simulate({ nodes: 3 }, async (world) => {
+        const told: string[] = [];
+        const [first, second] = await Promise.all(world.nodes.map((it) => open(it, LASTING, told)));
+        world.partition([side]);
+        create(first!);
+        world.node('n1').db.network('prod')?.leave();
+        await world.sleep(500);
+        set(second!);
+        world.heal();
+        await world.sleep(8_000);
+        assert.deepEqual(told, ['n1: n2 beat n1']);
+      });
+  },
+);
 
 slow('in a large network, the writer is told when the news of its leave comes late', async () => {
   const cluster = new FakeCluster({ links: true, detectMs: 600_000 });

@@ -85,7 +85,7 @@ slow('a failed node that returns sees the rewritten value', () => {
   );
 });
 
-test('a later write from an unknown node wins once that node is known', () => {
+slow('a later write from an unknown node wins once that node is known', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -196,7 +196,7 @@ function strangers(deed: Deed): { cluster: FakeCluster; failed: FakeNode; nodes:
   return { cluster, failed, nodes };
 }
 
-test('a delete by a failed node also applies on a member that never knew that node', () => {
+slow('a delete by a failed node also applies on a member that never knew that node', () => {
   const { cluster, nodes } = strangers('deletes');
   cluster.clock.runFor(90_000);
   assert.deepEqual(views(nodes), [{}, {}, {}]);

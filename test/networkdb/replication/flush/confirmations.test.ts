@@ -37,7 +37,7 @@ slow('a flush ends, with the key held, although the key is rewritten all the tim
 });
 
 // @shows flush-1
-test('a member that missed a write and the one that beat it is sent the winner', async () => {
+slow('a member that missed a write and the one that beat it is sent the winner', async () => {
   await withMembers(3, async (world, [a, b, c]) => {
     world.partition([[c.node]]);
     a.lasting.set('key', 'first');
@@ -54,7 +54,7 @@ test('a member that missed a write and the one that beat it is sent the winner',
 });
 
 // @shows flush-1
-test('a write that a limit refused is not held', async () => {
+slow('a write that a limit refused is not held', async () => {
   await withMembers(2, async (world, [a, b]) => {
     const small = await memberOf(await world.spawn({ config: { limits: { maxEntries: 5 } } }));
     await a.network.flush();

@@ -101,7 +101,7 @@ test('a flush with an invalid timeout or signal rejects and leaves no timer', as
   await cluster.close();
 });
 
-test('a flush names the failed members of its network, also on a member that never met them', () =>
+slow('a flush names the failed members of its network, also on a member that never met them', () =>
   withMembers(4, async (world, [writer, cutOff, leaver, stayer]) => {
     const failedFor = async ({ lasting, network }: Member): Promise<readonly string[]> => {
       lasting.set('k', `${world.now}`);
@@ -118,27 +118,31 @@ test('a flush names the failed members of its network, also on a member that nev
     world.heal();
     await world.until(() => writer.network.peers().includes('n2'));
     assert.deepEqual(await failedFor(writer), []);
-  }));
+  }),
+);
 
-test("a joiner waits for a member that fell silent right after it had flushed its network's first setting", () =>
-  withMembers(
-    3,
-    async (world, [writer, joiner]) => {
-      const settingsOf = (it: Network) => it.table('settings', utf8(), { lifetime: 'network' });
-      const network = await writer.node.db.joinNetwork('tenant');
-      await world.sleep(5_000);
-      settingsOf(network).set('ingress', 'deny');
-      assert.ok((await network.flush()).tookMs < 10);
-      world.partition([[writer.node]]);
-      await world.sleep(15_000);
-      const joining = joiner.node.db
-        .joinNetwork('tenant')
-        .then((it) => settingsOf(it).get('ingress'));
-      await world.sleep(5_000);
-      world.heal();
-      assert.equal(await joining, 'deny');
-      settingsOf(network).set('ingress', 'log');
-      assert.deepEqual((await network.flush()).holders, ['n2']);
-    },
-    { tables: { copies: 1 } },
-  ));
+slow(
+  "a joiner waits for a member that fell silent right after it had flushed its network's first setting",
+  () =>
+    withMembers(
+      3,
+      async (world, [writer, joiner]) => {
+        const settingsOf = (it: Network) => it.table('settings', utf8(), { lifetime: 'network' });
+        const network = await writer.node.db.joinNetwork('tenant');
+        await world.sleep(5_000);
+        settingsOf(network).set('ingress', 'deny');
+        assert.ok((await network.flush()).tookMs < 10);
+        world.partition([[writer.node]]);
+        await world.sleep(15_000);
+        const joining = joiner.node.db
+          .joinNetwork('tenant')
+          .then((it) => settingsOf(it).get('ingress'));
+        await world.sleep(5_000);
+        world.heal();
+        assert.equal(await joining, 'deny');
+        settingsOf(network).set('ingress', 'log');
+        assert.deepEqual((await network.flush()).holders, ['n2']);
+      },
+      { tables: { copies: 1 } },
+    ),
+);

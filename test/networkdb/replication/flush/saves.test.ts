@@ -50,22 +50,25 @@ for (const [layout, disksOf, saver] of [
   });
 }
 
-test('a disk works while the members confirm, and another file costs no further round trip', async () => {
-  for (const [disks, mostMs] of [
-    [[disk(40), null], 110],
-    [[null, disk(40)], 150],
-  ] as const) {
-    await simulate({ nodes: 0, network: { latencyMs: 50, jitterMs: 0 } }, async (world) => {
-      const [{ network, settings }] = await startAll(world, disks);
-      let tookMs = 0;
-      for (const value of ['16', '19', '21']) {
-        settings.set('vat', value);
-        ({ tookMs } = await network.flush());
-      }
-      assert.ok(tookMs >= 100 && tookMs < mostMs, `${tookMs} ms`);
-    });
-  }
-});
+slow(
+  'a disk works while the members confirm, and another file costs no further round trip',
+  async () => {
+    for (const [disks, mostMs] of [
+      [[disk(40), null], 110],
+      [[null, disk(40)], 150],
+    ] as const) {
+      await simulate({ nodes: 0, network: { latencyMs: 50, jitterMs: 0 } }, async (world) => {
+        const [{ network, settings }] = await startAll(world, disks);
+        let tookMs = 0;
+        for (const value of ['16', '19', '21']) {
+          settings.set('vat', value);
+          ({ tookMs } = await network.flush());
+        }
+        assert.ok(tookMs >= 100 && tookMs < mostMs, `${tookMs} ms`);
+      });
+    }
+  },
+);
 
 test('flushes in flight share their syncs', async () => {
   await simulate({ nodes: 0 }, async (world) => {

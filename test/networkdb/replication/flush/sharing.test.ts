@@ -99,13 +99,16 @@ test('a poll whose keys are overwritten confirms the earlier flush and the later
   });
 });
 
-test('a flush ends at the moment when the member that it waits for is declared failed', async () => {
-  await withMembers(3, async (world, [a, , c]) => {
-    let failedAt = Infinity;
-    a.node.db.on('fail', () => (failedAt = world.now));
-    c.node.pause(60_000);
-    await a.network.flush();
-    await world.sleep(1);
-    atMost(Math.abs(world.now - failedAt), 2, 'ms');
-  });
-});
+slow(
+  'a flush ends at the moment when the member that it waits for is declared failed',
+  async () => {
+    await withMembers(3, async (world, [a, , c]) => {
+      let failedAt = Infinity;
+      a.node.db.on('fail', () => (failedAt = world.now));
+      c.node.pause(60_000);
+      await a.network.flush();
+      await world.sleep(1);
+      atMost(Math.abs(world.now - failedAt), 2, 'ms');
+    });
+  },
+);

@@ -30,18 +30,21 @@ function churn({ lasting, node }: Member): () => void {
 }
 
 // @shows joins-14
-test('a stop delivers the deletes that neither the queue nor the tombstones had room for', async () => {
-  await withMembers(
-    2,
-    async (_, [service, job]) => {
-      await share(service, 400);
-      purge(job);
-      await job.node.db.stop();
-      assert.equal(service.lasting.size, 0);
-    },
-    SMALL,
-  );
-});
+slow(
+  'a stop delivers the deletes that neither the queue nor the tombstones had room for',
+  async () => {
+    await withMembers(
+      2,
+      async (_, [service, job]) => {
+        await share(service, 400);
+        purge(job);
+        await job.node.db.stop();
+        assert.equal(service.lasting.size, 0);
+      },
+      SMALL,
+    );
+  },
+);
 
 slow('a stop delivers such deletes to a member whose TCP is blocked', async () => {
   await withMembers(

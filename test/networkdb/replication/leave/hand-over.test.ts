@@ -35,7 +35,7 @@ slow('entries of a writer that is gone are handed over too', async () => {
 });
 
 // @shows joins-14
-test('members that leave together do not rely on each other', async () => {
+slow('members that leave together do not rely on each other', async () => {
   await withMembers(5, async (world, members) => {
     const [stayer, ...leavers] = members;
     for (const { node, lasting } of leavers) {

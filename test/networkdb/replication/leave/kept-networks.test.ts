@@ -54,23 +54,26 @@ async function withOneCopy(
 }
 
 // @shows joins-18
-test('the last member keeps the entries for the next, however late that comes, and then drops them', async () => {
-  for (const pauseMs of [0, quickOr(60_000, 3_600_000)])
-    await withOneCopy(async (world, [keeper, next], held, warnings) => {
-      held.leave();
-      assert.deepEqual(keeper.db.stats().tables.kept, {
-        networks: 1,
-        entries: 1,
-        largest: [{ network: 'tenant', entries: 1 }],
+slow(
+  'the last member keeps the entries for the next, however late that comes, and then drops them',
+  async () => {
+    for (const pauseMs of [0, quickOr(60_000, 3_600_000)])
+      await withOneCopy(async (world, [keeper, next], held, warnings) => {
+        held.leave();
+        assert.deepEqual(keeper.db.stats().tables.kept, {
+          networks: 1,
+          entries: 1,
+          largest: [{ network: 'tenant', entries: 1 }],
+        });
+        assert.equal(keeper.db.stats().tables.limits.maxEntries.used, 1);
+        await world.sleep(pauseMs);
+        const joined = await next.db.joinNetwork('tenant', { existing: true });
+        assert.equal(policies(joined).get('ingress'), 'deny');
+        await world.sleep(100);
+        assert.deepEqual([keptBy(keeper), warnings], [0, []]);
       });
-      assert.equal(keeper.db.stats().tables.limits.maxEntries.used, 1);
-      await world.sleep(pauseMs);
-      const joined = await next.db.joinNetwork('tenant', { existing: true });
-      assert.equal(policies(joined).get('ingress'), 'deny');
-      await world.sleep(100);
-      assert.deepEqual([keptBy(keeper), warnings], [0, []]);
-    });
-});
+  },
+);
 
 test('members that leave together each keep the entries, and the next one gets the last writes of all', async () => {
   await withTenant(async (_, [, second, next], held, warnings) => {
@@ -218,28 +221,34 @@ test('a keeper that cannot reach the joiner passes the entries through a third m
   });
 });
 
-test('a last member that stops passes the entries through a third one if it cannot reach the joiner', async () => {
-  await withTenant(async (world, [last, , next]) => {
-    await next.db.joinNetwork('hosts');
-    world.cut(last, next);
-    const joined = next.db.joinNetwork('tenant');
-    await world.sleep(10_000);
-    await last.db.stop();
-    assert.equal(policies(await joined).get('ingress'), 'deny');
-  });
-});
-
-test('a stopping keeper passes over a member that falls silent after its first answer', async () => {
-  for (const afterMs of [6, 7, 8, 9])
-    await withTenant(async (world, [keeper, first, second], held, warnings) => {
-      held.leave();
-      const stopped = keeper.db.stop();
-      await world.sleep(afterMs);
-      world.cut(keeper, first);
-      await stopped;
-      assert.deepEqual([keptBy(first) + keptBy(second) > 0, warnings], [true, []]);
+slow(
+  'a last member that stops passes the entries through a third one if it cannot reach the joiner',
+  async () => {
+    await withTenant(async (world, [last, , next]) => {
+      await next.db.joinNetwork('hosts');
+      world.cut(last, next);
+      const joined = next.db.joinNetwork('tenant');
+      await world.sleep(10_000);
+      await last.db.stop();
+      assert.equal(policies(await joined).get('ingress'), 'deny');
     });
-});
+  },
+);
+
+slow(
+  'a stopping keeper passes over a member that falls silent after its first answer',
+  async () => {
+    for (const afterMs of [6, 7, 8, 9])
+      await withTenant(async (world, [keeper, first, second], held, warnings) => {
+        held.leave();
+        const stopped = keeper.db.stop();
+        await world.sleep(afterMs);
+        world.cut(keeper, first);
+        await stopped;
+        assert.deepEqual([keptBy(first) + keptBy(second) > 0, warnings], [true, []]);
+      });
+  },
+);
 
 /** Stops the first host while the second can hear its packets, but take nothing from it. */
 async function stopWithoutHeir(world: World, [last, next]: Hosts): Promise<void> {
@@ -289,21 +298,24 @@ for (const [config, waitMs] of [
   });
 }
 
-test('a join waits for that file although a member that was full has some of the entries', async () => {
-  await withOneCopy(
-    async (world, [last, full], held) => {
-      for (let at = 0; at < 30; at += 1) policies(held).set(`${at}`, 'v');
-      await last.db.stop();
-      const { db } = await world.spawn({ join: [full.host] });
-      const joined = db.on('warning', () => undefined).joinNetwork('tenant');
-      const size = joined.then((network) => policies(network).size);
-      await world.sleep(5_000);
-      await world.restart(last, { join: [full.host] });
-      assert.equal(await size, 31);
-    },
-    [WITH_FILE, { limits: { maxEntries: 20 } }],
-  );
-});
+slow(
+  'a join waits for that file although a member that was full has some of the entries',
+  async () => {
+    await withOneCopy(
+      async (world, [last, full], held) => {
+        for (let at = 0; at < 30; at += 1) policies(held).set(`${at}`, 'v');
+        await last.db.stop();
+        const { db } = await world.spawn({ join: [full.host] });
+        const joined = db.on('warning', () => undefined).joinNetwork('tenant');
+        const size = joined.then((network) => policies(network).size);
+        await world.sleep(5_000);
+        await world.restart(last, { join: [full.host] });
+        assert.equal(await size, 31);
+      },
+      [WITH_FILE, { limits: { maxEntries: 20 } }],
+    );
+  },
+);
 
 for (const isJoiner of [false, true]) {
   slow(
@@ -326,7 +338,7 @@ for (const isJoiner of [false, true]) {
   );
 }
 
-test('a successor with that file and a new name ends the wait at once', async () => {
+slow('a successor with that file and a new name ends the wait at once', async () => {
   await withTenant(
     async (world, [holder, next], _, warnings) => {
       holder.crash();
@@ -472,7 +484,7 @@ slow('a member that joins during a slow hand-over to an heir gets a whole copy',
   });
 });
 
-test('a former member waits for a silent holder, although its file has an older copy', async () => {
+slow('a former member waits for a silent holder, although its file has an older copy', async () => {
   await withTenant(
     async (world, [former, holder], held) => {
       held.leave();
@@ -489,16 +501,19 @@ test('a former member waits for a silent holder, although its file has an older 
   );
 });
 
-test('a member that forgets a network does not warn if the other one leaves and keeps it', async () => {
-  await withTenant(async (world, [, second], held, warnings) => {
-    const other = await second.db.joinNetwork('tenant');
-    await world.sleep(1_000);
-    other.leave({ forget: true });
-    held.leave();
-    await world.sleep(1_000);
-    assert.deepEqual(warnings, []);
-  });
-});
+slow(
+  'a member that forgets a network does not warn if the other one leaves and keeps it',
+  async () => {
+    await withTenant(async (world, [, second], held, warnings) => {
+      const other = await second.db.joinNetwork('tenant');
+      await world.sleep(1_000);
+      other.leave({ forget: true });
+      held.leave();
+      await world.sleep(1_000);
+      assert.deepEqual(warnings, []);
+    });
+  },
+);
 
 test('a keeper that closes without a stop warns', async () => {
   await withOneCopy(async (_, [keeper], held, warnings) => {
@@ -524,26 +539,29 @@ for (const leaves of [true, false]) {
 }
 
 // @shows joins-18
-test('a join that waits for a silent keeper gets the entries from its file, once it has restarted', async () => {
-  await withTenant(
-    async (world, [keeper, next], held) => {
-      held.leave();
-      await world.sleep(1_000);
-      world.partition([[keeper]]);
-      keeper.crash();
-      await world.sleep(20_000);
-      const joined = next.db.joinNetwork('tenant');
-      await world.sleep(20_000);
-      const { db } = await world.restart(keeper, { join: false });
-      world.heal();
-      await db.join([next.host]);
-      assert.equal(policies(await joined).get('ingress'), 'deny');
-    },
-    [WITH_FILE, {}, {}],
-  );
-});
+slow(
+  'a join that waits for a silent keeper gets the entries from its file, once it has restarted',
+  async () => {
+    await withTenant(
+      async (world, [keeper, next], held) => {
+        held.leave();
+        await world.sleep(1_000);
+        world.partition([[keeper]]);
+        keeper.crash();
+        await world.sleep(20_000);
+        const joined = next.db.joinNetwork('tenant');
+        await world.sleep(20_000);
+        const { db } = await world.restart(keeper, { join: false });
+        world.heal();
+        await db.join([next.host]);
+        assert.equal(policies(await joined).get('ingress'), 'deny');
+      },
+      [WITH_FILE, {}, {}],
+    );
+  },
+);
 
-test('a restart also serves the deletes in its tables file', async () => {
+slow('a restart also serves the deletes in its tables file', async () => {
   await withTenant(
     async (world, [stale, deleter, next]) => {
       const other = await deleter.db.joinNetwork('tenant');
@@ -561,7 +579,7 @@ test('a restart also serves the deletes in its tables file', async () => {
   );
 });
 
-test('a leaver drops the entries from its file only once another file has them', async () => {
+slow('a leaver drops the entries from its file only once another file has them', async () => {
   for (const [config, isDropped] of [
     [WITH_FILE, true],
     [{}, false],
@@ -578,7 +596,7 @@ test('a leaver drops the entries from its file only once another file has them',
     );
 });
 
-test('a leaver keeps the entries in its file if their recipient dies at once', async () => {
+slow('a leaver keeps the entries in its file if their recipient dies at once', async () => {
   await withOneCopy(
     async (world, [leaver, next], held, warnings) => {
       held.leave();
@@ -643,7 +661,7 @@ slow(
   },
 );
 
-test("a copy from another node's file does not end the wait for a silent holder", async () => {
+slow("a copy from another node's file does not end the wait for a silent holder", async () => {
   await withOneCopy(
     async (world, [first, holder, joiner], held) => {
       held.leave();
@@ -764,7 +782,7 @@ test('a network that began during a partition starts on the other side too', asy
   });
 });
 
-test("a bystander's file loses a network once a member with a file has it", async () => {
+slow("a bystander's file loses a network once a member with a file has it", async () => {
   await withOneCopy(
     async (world, [last, bystander, next]) => {
       await last.db.stop();
@@ -826,7 +844,7 @@ test('old news of a forget does not wipe the file of a keeper that has just rest
   );
 });
 
-test('a member that forgets a network of which it has nothing wipes no file', async () => {
+slow('a member that forgets a network of which it has nothing wipes no file', async () => {
   await withTenant(
     async (world, [former, crashed, visitor], held) => {
       held.leave();
@@ -935,7 +953,7 @@ slow('no cut at any moment of a move lets a joiner start without the entries', a
       }
 });
 
-test('a tenant that is emptied and forgotten while a member is cut off stays empty', async () => {
+slow('a tenant that is emptied and forgotten while a member is cut off stays empty', async () => {
   await withTenant(async (world, [away, remover, next], held) => {
     const removed = await remover.db.joinNetwork('tenant');
     world.partition([[away]]);
@@ -949,7 +967,7 @@ test('a tenant that is emptied and forgotten while a member is cut off stays emp
   });
 });
 
-test('a keeper of deletes alone offers them from its tables file after a restart', async () => {
+slow('a keeper of deletes alone offers them from its tables file after a restart', async () => {
   await withTenant(
     async (world, [away, keeper, next]) => {
       const emptied = await keeper.db.joinNetwork('tenant');

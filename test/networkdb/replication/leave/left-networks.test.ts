@@ -107,7 +107,7 @@ slow('a member that leaves beside a joiner sends it the lasting entries', async 
   });
 });
 
-test('the last members warn if they forget a network at once, or leave it and stop', async () => {
+slow('the last members warn if they forget a network at once, or leave it and stop', async () => {
   for (const [count, stops] of [
     [2, false],
     [5, true],
@@ -258,7 +258,7 @@ for (const [how, config, isFlushed, lossMs] of [
   ['forget it while packets are lost', WITH_FILE.config, true, 150],
   ['forget it without a file', {}, true, 0],
 ] as const) {
-  test(`a network stays empty if all members ${how}, and join it again at once`, async () => {
+  slow(`a network stays empty if all members ${how}, and join it again at once`, async () => {
     for (const pauses of quickOr(
       [[0, 0, 0]],
       [
@@ -345,18 +345,21 @@ for (const forget of [false, true]) {
 }
 
 // @shows joins-19
-test('gossip that is still queued does not undo a wipe if the members join again at once', async () => {
-  await simulate({ nodes: 3, network: { latencyMs: 2 } }, async (world) => {
-    world.network.refusesLinks = true;
-    const before = await Promise.all(world.nodes.map(memberOf));
-    before[0]!.lasting.set('plan', 'gold');
-    await before[0]!.network.flush();
-    for (const { network } of before) network.leave({ forget: true });
-    const after = await Promise.all(world.nodes.map(memberOf));
-    await world.sleep(3_000);
-    assert.deepEqual(
-      after.map(({ lasting }) => lasting.size),
-      [0, 0, 0],
-    );
-  });
-});
+slow(
+  'gossip that is still queued does not undo a wipe if the members join again at once',
+  async () => {
+    await simulate({ nodes: 3, network: { latencyMs: 2 } }, async (world) => {
+      world.network.refusesLinks = true;
+      const before = await Promise.all(world.nodes.map(memberOf));
+      before[0]!.lasting.set('plan', 'gold');
+      await before[0]!.network.flush();
+      for (const { network } of before) network.leave({ forget: true });
+      const after = await Promise.all(world.nodes.map(memberOf));
+      await world.sleep(3_000);
+      assert.deepEqual(
+        after.map(({ lasting }) => lasting.size),
+        [0, 0, 0],
+      );
+    });
+  },
+);

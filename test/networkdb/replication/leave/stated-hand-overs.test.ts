@@ -45,20 +45,23 @@ test('neither a joiner nor the last holder is ready without the entries if that 
   }
 });
 
-test('a joiner waits for a hand-over of which it hears only in a sync, while the holder stalls', async () => {
-  await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
-    const [held, joiner] = await holderAndJoiners(world);
-    world.cut('n1', 'n2', 'oneWay', 'packets');
-    held.leave();
-    const size = sizeWhenReady(joiner!);
-    await world.until(() => joiner!.peers().length === 1);
-    world.mend('n1', 'n2', 'oneWay', 'packets');
-    world.node('n1').pause(700);
-    assert.equal(await size, COUNT);
-  });
-});
+slow(
+  'a joiner waits for a hand-over of which it hears only in a sync, while the holder stalls',
+  async () => {
+    await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
+      const [held, joiner] = await holderAndJoiners(world);
+      world.cut('n1', 'n2', 'oneWay', 'packets');
+      held.leave();
+      const size = sizeWhenReady(joiner!);
+      await world.until(() => joiner!.peers().length === 1);
+      world.mend('n1', 'n2', 'oneWay', 'packets');
+      world.node('n1').pause(700);
+      assert.equal(await size, COUNT);
+    });
+  },
+);
 
-test('a member that joins during a hand-over waits for it too', async () => {
+slow('a member that joins during a hand-over waits for it too', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
     const [held] = await holderAndJoiners(world);
     world.network.setBandwidth(world.node('n1').host, 100_000);
@@ -70,7 +73,7 @@ test('a member that joins during a hand-over waits for it too', async () => {
   });
 });
 
-test('a holder that joins again has its entries, although the heir has crashed', async () => {
+slow('a holder that joins again has its entries, although the heir has crashed', async () => {
   await simulate({ nodes: 2, network: { latencyMs: 20 } }, async (world) => {
     const [held] = await holderAndJoiners(world);
     const { db } = world.node('n1');

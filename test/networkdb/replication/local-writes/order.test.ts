@@ -82,7 +82,7 @@ async function withShop(releases: Release[], run: (shop: Shop) => Promise<void>)
 }
 
 // @shows convergence-9
-test('a write beats a busy key of 10 ms before, in both kinds of table', async () => {
+slow('a write beats a busy key of 10 ms before, in both kinds of table', async () => {
   await withShop([], async (shop) => {
     const [one, other] = [await shop.start(), await shop.start()];
     await shop.assertLaterWins(one, other, BURST);
@@ -121,20 +121,23 @@ test('the first repeat of each value is a write, also without a flush', async ()
   });
 });
 
-test('a joiner that writes before it is ready beats an earlier write that it has not seen', async () => {
-  await withShop([], async (shop) => {
-    const [one] = [await shop.start(), await shop.start()];
-    tableOf(one, 'network').set('theme', 'light');
-    await shop.start();
-    await shop.world.sleep(1_000);
-    const joiner = await shop.world.spawn();
-    await joiner.db.joinNetwork('shop', { waitForSync: false });
-    assert.ok(!tableOf(joiner, 'network').has('theme'));
-    tableOf(joiner, 'network').set('theme', 'dark');
-    await shop.world.sleep(3_000);
-    shop.assertAllHave('network', 'theme', 'dark');
-  });
-});
+slow(
+  'a joiner that writes before it is ready beats an earlier write that it has not seen',
+  async () => {
+    await withShop([], async (shop) => {
+      const [one] = [await shop.start(), await shop.start()];
+      tableOf(one, 'network').set('theme', 'light');
+      await shop.start();
+      await shop.world.sleep(1_000);
+      const joiner = await shop.world.spawn();
+      await joiner.db.joinNetwork('shop', { waitForSync: false });
+      assert.ok(!tableOf(joiner, 'network').has('theme'));
+      tableOf(joiner, 'network').set('theme', 'dark');
+      await shop.world.sleep(3_000);
+      shop.assertAllHave('network', 'theme', 'dark');
+    });
+  },
+);
 
 test('writes from before a member has met anybody keep their place in the order', async () => {
   await withShop([], async (shop) => {
@@ -220,19 +223,22 @@ slow(
   },
 );
 
-test('a member of 3.0 that has failed does not keep its successors from ordering bursts', async () => {
-  await withShop([], async (shop) => {
-    const [first, lost] = [await shop.start(), await shop.start()];
-    await shop.start();
-    shop.world.partition([[lost]]);
-    await shop.world.sleep(30_000);
-    const joiner = await shop.world.spawn({ join: [first] });
-    await joiner.db.joinNetwork('other');
-    const table = joiner.db.network('other')!.table('jobs', utf8());
-    table.set('job', 'queued');
-    assert.ok(table.get('job', { detail: true })!.time > 2 ** 44);
-  });
-});
+slow(
+  'a member of 3.0 that has failed does not keep its successors from ordering bursts',
+  async () => {
+    await withShop([], async (shop) => {
+      const [first, lost] = [await shop.start(), await shop.start()];
+      await shop.start();
+      shop.world.partition([[lost]]);
+      await shop.world.sleep(30_000);
+      const joiner = await shop.world.spawn({ join: [first] });
+      await joiner.db.joinNetwork('other');
+      const table = joiner.db.network('other')!.table('jobs', utf8());
+      table.set('job', 'queued');
+      assert.ok(table.get('job', { detail: true })!.time > 2 ** 44);
+    });
+  },
+);
 
 for (const meets of ['the cluster', 'each other'])
   slow(

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { oneMember } from '../../../../src/networkdb/replication/spread/groups.ts';
 import type { EventPath } from '../../../../src/networkdb/replication/spread/router.ts';
+import { slow } from '../../../support/slow.ts';
 import { BareRouter, GO, LARGE, locationOf } from './bare-router.ts';
 
 const ON_LINKS = { route: 'links' } as const;
@@ -267,18 +268,25 @@ function burst(write: (key: string) => void): void {
   for (let at = 0; at < 70; at += 1) write(`${at}`);
 }
 
-test('a burst of own writes takes the links that work, or the chain of relays, or else stays in packets', () => {
-  const [current, older, cutOff] = [new BareRouter({}, ['a']), new BareRouter(), new BareRouter()];
-  current.links.unreachable.add('a');
-  older.add(['a'], GO);
-  cutOff.add(['a'], GO);
-  Object.assign(cutOff.router.streams, { hasFailed: () => true });
-  const ways = [current, older, cutOff].map((node) => {
-    burst((key) => node.set(key, 1_000));
-    return node.waysOf('0');
-  });
-  assert.deepEqual(ways, [['stream a'], ['stream a'], ['packets']]);
-});
+slow(
+  'a burst of own writes takes the links that work, or the chain of relays, or else stays in packets',
+  () => {
+    const [current, older, cutOff] = [
+      new BareRouter({}, ['a']),
+      new BareRouter(),
+      new BareRouter(),
+    ];
+    current.links.unreachable.add('a');
+    older.add(['a'], GO);
+    cutOff.add(['a'], GO);
+    Object.assign(cutOff.router.streams, { hasFailed: () => true });
+    const ways = [current, older, cutOff].map((node) => {
+      burst((key) => node.set(key, 1_000));
+      return node.waysOf('0');
+    });
+    assert.deepEqual(ways, [['stream a'], ['stream a'], ['packets']]);
+  },
+);
 
 test("with route 'gossip' a burst stays in packets", () => {
   const node = new BareRouter({ route: 'gossip' }, ['a']);

@@ -65,7 +65,7 @@ async function joinWhole(cluster: FakeCluster, node: FakeNode): Promise<void> {
   assert.ok(await cluster.until(() => isDone, 120_000));
 }
 
-test('a joiner receives entries that only their writer has', async () => {
+slow('a joiner receives entries that only their writer has', async () => {
   await simulate({ seed: 1, nodes: 5, config: { tables: OFF } }, async (world) => {
     const writers = [...world.nodes];
     const tables = (await joinAll(world)).map((network) => network.table('t', utf8()));

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { utf8 } from '../../../../src/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
 
 test('a join dials only the members of its network', async () => {
   await simulate({ seed: 1, nodes: 8 }, async (world) => {
@@ -19,7 +20,7 @@ test('a join dials only the members of its network', async () => {
   });
 });
 
-test('a join finds a member of which it has not heard, however many packets are lost', async () => {
+slow('a join finds a member of which it has not heard, however many packets are lost', async () => {
   for (const lossMs of [0, 50, 1_000])
     await simulate({ seed: 1, nodes: 4 }, async (world) => {
       await world.sleep(3_000);

@@ -278,24 +278,27 @@ test('the last replica waits for the lock of one that has left, and saves its fl
   });
 });
 
-test('replicas that write, leave the network and stop together all reach the shared file', async () => {
-  await simulate({ nodes: 0 }, async (world) => {
-    const files = new MemoryFiles();
-    const replicas: Started[] = [];
-    while (replicas.length < 3) replicas.push(await start(world, files, 'prod'));
-    await world.sleep(2_000);
-    for (const { node, table } of replicas) {
-      table.set(node.name, 'v');
-      node.db.network('prod')?.leave();
-    }
-    await Promise.all(replicas.map(({ node }) => node.db.stop()));
-    assert.deepEqual(
-      replicas.flatMap(({ warnings }) => warnings),
-      [],
-    );
-    assert.equal((await start(world, files)).table.size, 3);
-  });
-});
+slow(
+  'replicas that write, leave the network and stop together all reach the shared file',
+  async () => {
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = new MemoryFiles();
+      const replicas: Started[] = [];
+      while (replicas.length < 3) replicas.push(await start(world, files, 'prod'));
+      await world.sleep(2_000);
+      for (const { node, table } of replicas) {
+        table.set(node.name, 'v');
+        node.db.network('prod')?.leave();
+      }
+      await Promise.all(replicas.map(({ node }) => node.db.stop()));
+      assert.deepEqual(
+        replicas.flatMap(({ warnings }) => warnings),
+        [],
+      );
+      assert.equal((await start(world, files)).table.size, 3);
+    });
+  },
+);
 
 slow(
   'replicas that stop in turn on a slow disk let the last one save, and none warns',

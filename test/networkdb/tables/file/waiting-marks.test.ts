@@ -84,24 +84,27 @@ slow(
   },
 );
 
-test('the marks outlast restarts and rewrites, and a stop right after the copy ends them', async () => {
-  await simulate({}, async (world) => {
-    const disk = new Disk();
-    for (const value of ['1', '2', '3']) {
-      const { db, flags, network } = await start(world, disk);
-      await world.sleep(1_000);
-      flags.set('own', value);
-      assert.equal(network.standing, 'joining');
-      await db.stop();
-    }
-    assert.ok(disk.replacements > 0);
-    const last = await start(world, disk);
-    await last.db.join([(await startHolder(world, ['a'])).host]);
-    await last.network.ready();
-    await last.db.stop();
-    assert.equal(await restartOn(world, disk.get(PATH)), 'ready a,own');
-  });
-});
+slow(
+  'the marks outlast restarts and rewrites, and a stop right after the copy ends them',
+  async () => {
+    await simulate({}, async (world) => {
+      const disk = new Disk();
+      for (const value of ['1', '2', '3']) {
+        const { db, flags, network } = await start(world, disk);
+        await world.sleep(1_000);
+        flags.set('own', value);
+        assert.equal(network.standing, 'joining');
+        await db.stop();
+      }
+      assert.ok(disk.replacements > 0);
+      const last = await start(world, disk);
+      await last.db.join([(await startHolder(world, ['a'])).host]);
+      await last.network.ready();
+      await last.db.stop();
+      assert.equal(await restartOn(world, disk.get(PATH)), 'ready a,own');
+    });
+  },
+);
 
 test('a start without the option makes the marked entries a copy, although nobody writes', async () => {
   await simulate({}, async (world) => {

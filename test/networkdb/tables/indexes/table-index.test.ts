@@ -32,7 +32,7 @@ async function alone(run: (scene: Scene) => unknown): Promise<void> {
 
 const keysOf = (entries: readonly TableEntry<unknown>[]): string[] => entries.map(({ key }) => key);
 
-test('an index works with every codec, and has the type of its values', () =>
+slow('an index works with every codec, and has the type of its values', () =>
   alone(({ network }) => {
     const raw = network.table('raw');
     raw.set('k', Uint8Array.of(7));
@@ -58,7 +58,8 @@ test('an index works with every codec, and has the type of its values', () =>
     });
     // @ts-expect-error -- a term is a string
     checked.index(({ zone }) => zone.length);
-  }));
+  }),
+);
 
 test('results are frozen, and a term keeps its list until one of its entries changes', () =>
   alone(({ network }) => {

@@ -24,7 +24,7 @@ test('writes that follow each other closely wake a member together', async () =>
   await withMembers(2, run, ON_LINKS);
 });
 
-test('the first write after a pause leaves at once on every link', async () => {
+slow('the first write after a pause leaves at once on every link', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, ...others]) => {
     a.table.set('opens the links', 'x');
     await world.sleep(100);
