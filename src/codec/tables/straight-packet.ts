@@ -12,7 +12,7 @@ import { asKeyspace } from './keyspace.ts';
 /*
  * Writes that go straight to each member, and the messages that mend their loss. The fields are protobuf's:
  *
- *   0a from   12 keyspace   1a ids   22 writes   28 kind   35 deputies
+ *   0a from   12 keyspace   1a ids   22 writes   28 kind   35 deputies   3a writer
  */
 
 /** What a straight packet is for. */
@@ -23,8 +23,9 @@ export const STRAIGHT_KIND = {
   digest: 1,
   /** Asks for the named packets. */
   request: 2,
-  /** Says that no packet reaches its sender. It comes by stream, and has no keyspace. */
-  deaf: 3,
+  /** Asks the receiver to pass on the packets of `writer`, or to stop that. They have no keyspace. */
+  follow: 3,
+  unfollow: 4,
 } as const;
 
 export interface StraightPacket {
@@ -38,6 +39,8 @@ export interface StraightPacket {
   readonly deputies: number;
   /** A table event or a compound of them, in its envelope. When decoded, a view of the input. */
   readonly writes: Uint8Array;
+  /** For `follow` and `unfollow`. If empty there, the sender gets no packets, and asks for all writes by link. */
+  readonly writer: string;
 }
 
 export const PACKET_ID_BYTES = 4;
@@ -48,7 +51,8 @@ export const MAX_PACKET_IDS = 256;
 /** The most that a packet takes beyond its two texts, its ids and its writes. */
 export const STRAIGHT_OVERHEAD_BYTES = 26;
 
-const [FROM, KEYSPACE, IDS, WRITES, KIND, DEPUTIES] = [0x0a, 0x12, 0x1a, 0x22, 0x28, 0x35];
+const [FROM, KEYSPACE, IDS, WRITES] = [0x0a, 0x12, 0x1a, 0x22];
+const [KIND, DEPUTIES, WRITER] = [0x28, 0x35, 0x3a];
 
 const writer = new ByteWriter();
 const reader = new FieldReader(NO_BYTES);
@@ -58,14 +62,17 @@ export function deputyMark(name: string): number {
   return 1 + (crc32(encodeText(name)) % 0xffff);
 }
 
-/** Encodes a straight packet in its envelope. */
-export function encodeStraightPacket(packet: StraightPacket): Uint8Array {
-  const out = writer.begin().textField(FROM, packet.from).textField(KEYSPACE, packet.keyspace);
-  out.numberField(IDS, PACKET_ID_BYTES * packet.ids.length);
-  for (const id of packet.ids) writeInt32(out, id);
-  out.bytesField(WRITES, packet.writes).numberField(KIND, packet.kind);
-  if (packet.deputies !== 0) writeInt32(out.byte(DEPUTIES), packet.deputies);
-  return wrapGossip(GOSSIP_TYPE.straight, out.finish());
+/** Encodes a straight packet in its envelope. Omitted fields are empty. */
+export function encodeStraightPacket(
+  packet: Pick<StraightPacket, 'from' | 'kind'> & Partial<StraightPacket>,
+): Uint8Array {
+  const { from, keyspace = '', ids = [], writes = NO_BYTES, kind, deputies = 0 } = packet;
+  const out = writer.begin().textField(FROM, from).textField(KEYSPACE, keyspace);
+  out.numberField(IDS, PACKET_ID_BYTES * ids.length);
+  for (const id of ids) writeInt32(out, id);
+  out.bytesField(WRITES, writes).numberField(KIND, kind);
+  if (deputies !== 0) writeInt32(out.byte(DEPUTIES), deputies);
+  return wrapGossip(GOSSIP_TYPE.straight, out.textField(WRITER, packet.writer ?? '').finish());
 }
 
 /** @throws CodecError for invalid input */
@@ -78,6 +85,7 @@ export function decodeStraightPacket(data: Uint8Array): StraightPacket {
     ids,
     deputies: 0,
     writes: NO_BYTES,
+    writer: '',
   };
   try {
     for (reader.reset(data); reader.pos < reader.len;) {
@@ -88,6 +96,7 @@ export function decodeStraightPacket(data: Uint8Array): StraightPacket {
       else if (tag === WRITES) packet.writes = data.subarray(reader.pass(), reader.pos);
       else if (tag === KIND) packet.kind = reader.uint32();
       else if (tag === DEPUTIES) packet.deputies = reader.sfixed32();
+      else if (tag === WRITER) packet.writer = reader.stringVerify();
       else reader.skipField(tag);
     }
     requireName(packet.from);

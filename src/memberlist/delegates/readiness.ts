@@ -14,7 +14,9 @@ export interface ReadinessDelegate {
   onSilence(heard?: string): void;
   /** This node has begun to suspect a member, even if it has not gossiped that. */
   onSuspect(): void;
-  /** Called when two probes have been answered only by stream, and no packet at all has arrived between them. */
+  /** A member has answered a probe only by way of a helper. */
+  onDetour(member: string, helper: string): void;
+  /** A member has answered a probe only by stream, and neither it nor some others have then answered a packet. */
   onDeaf(answerer: string): void;
   /**
    * This node has learnt that other members had counted it as failed.

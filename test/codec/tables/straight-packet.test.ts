@@ -18,6 +18,7 @@ const PACKET = {
   ids: [1, -2],
   deputies: -3,
   writes: Uint8Array.of(7),
+  writer: '',
 };
 
 test('a straight packet and the mark of a deputy have fixed bytes', () => {
@@ -25,6 +26,9 @@ test('a straight packet and the mark of a deputy have fixed bytes', () => {
   const hex = '0817121b0a016112026e001a0801000000feffffff220107280135fdffffff';
   assert.equal(Buffer.from(bytes).toString('hex'), hex);
   assert.deepEqual(decodeStraightPacket(decodeGossip(bytes).data), PACKET);
+  const follow = encodeStraightPacket({ kind: 3, from: 'a', writer: 'b' });
+  assert.equal(Buffer.from(follow).toString('hex'), '081712080a016128033a0162');
+  assert.equal(decodeStraightPacket(decodeGossip(follow).data).writer, 'b');
   assert.equal(deputyMark('a'), 1 + (0xe8b7be43 % 0xffff));
 });
 

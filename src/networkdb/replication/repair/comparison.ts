@@ -101,6 +101,8 @@ export interface RepairOptions {
   readonly isThorough: boolean;
   /** Whether a caller waits for the result. If so, a request that gets no answer by packet is sent by stream too. */
   readonly isAwaited: boolean;
+  /** Whether the peer gets no packets, so that every request goes by stream. */
+  readonly isByStream: boolean;
   /** Called once, when the repair has ended. */
   readonly done: () => void;
 }
@@ -175,8 +177,9 @@ export class RepairRun {
       this.#proceed();
     };
     let repeats = -1;
+    const { isAwaited, isByStream } = this.#options;
     const request = this.#client.open(onAnswer, () =>
-      this.#options.isAwaited && repeats === STREAM_REPEAT ? 'stream' : this.#client.route,
+      isByStream || (isAwaited && repeats === STREAM_REPEAT) ? 'stream' : this.#client.route,
     );
     this.#round = { request };
     const send = (): boolean => {

@@ -25,13 +25,14 @@ import { ComparisonServer } from './server.ts';
  * a repair with its sender. A node runs one repair (`comparison.ts`) at a time, so it receives nothing twice.
  *
  *   a peer's ack has another checksum            compare after 500 ms; during writes, only at the second mismatch
- *   a peer returns, or invites us                compare at once
+ *   a peer returns, or invites us                compare at once, by stream if the invitation came so
  *   a peer hands its entries over to us          compare at once, even during a backoff
  *   a flush looks for entries that we deleted    compare thoroughly at once, even during a backoff
  *   a repair fetched entries                     invite a few members, which may lack them too
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
  *   what we lack is still arriving by link       fetch none of it, and compare again at the next mismatch
  *   packets have stopped arriving at all         compare at once, by stream
+ *   such a repair has found a difference         invite the peer by stream, since no ack shows it what it lacks
  *   no acks arrive                               compare thoroughly once a round, by stream
  *
  * A thorough repair also examines the ranges that an ordinary one skips to save traffic.
@@ -118,6 +119,8 @@ export class RepairScheduler {
   readonly #backoffs = new Map<string, { readonly lengthMs: number; readonly endsAt: number }>();
   /** Members that probably hold entries that we lack, and with which we will therefore start a repair soon. */
   #urgent = new Set<string>();
+  /** Those of them whose invitation came by stream. */
+  readonly #invitedByStream = new Set<string>();
   /** By peer: the callers of `searchForDeleted` whose repair has not begun. */
   readonly #searches = new Map<string, OnSearched[]>();
   #repair: RepairRun | null = null;
@@ -247,6 +250,7 @@ export class RepairScheduler {
 
   peerGone(peer: string): void {
     this.#urgent.delete(peer);
+    this.#invitedByStream.delete(peer);
     for (const done of this.#takeSearches(peer)) done(false);
     if (this.#repair?.peer === peer) this.#repair.finish();
     this.#forgive(peer);
@@ -284,7 +288,7 @@ export class RepairScheduler {
     for (const { name } of keyspaces) this.onAsked(node, networkOf(name));
     if (message.wantsMemory === true) this.server.shareVectors(message, route);
     else if (keyspaces.length > 0) this.server.answer(message, route, this.#stableTime);
-    else this.#invited(node, Number(message.settled) > 0);
+    else this.#invited(node, Number(message.settled) > 0, route);
   }
 
   /** Records that an entry from a repair was stored. */
@@ -332,12 +336,16 @@ export class RepairScheduler {
   }
 
   /**
-   * Handles a peer's invitation to start a repair. It is ignored only during a long backoff. A short backoff means that
+   * Handles a peer's invitation to start a repair. It is ignored during a long backoff. A short backoff means that
    * just one repair fetched nothing, and the peer may have received entries since. A leaving peer's invitation is never
    * ignored, because that peer now sends entries that it left out before, and will soon be gone.
    */
-  #invited(peer: string, isHandOver: boolean): void {
-    if (isHandOver || this.#backoffMs(peer) <= MIN_BACKOFF_MS) this.hurry(peer);
+  #invited(peer: string, isHandOver: boolean, route: Route): void {
+    // If neither side gets packets, both compare by stream at their own pace.
+    const isNeedless = route === 'stream' && this.client.route === 'stream';
+    if (!isHandOver && (isNeedless || this.#backoffMs(peer) > MIN_BACKOFF_MS)) return;
+    if (route === 'stream') this.#invitedByStream.add(peer);
+    this.hurry(peer);
   }
 
   /** Schedules the next repair, in place of any that was scheduled before. */
@@ -365,14 +373,18 @@ export class RepairScheduler {
     // A repair usually leaves out the latest writes, because gossip is still delivering them. It asks for all writes if
     // it serves `searchForDeleted`, which must miss nothing, or if packets do not get through, so that no gossip is in
     // flight. `settled` is at least 1, because 0 would ask the peer only to check the checksums.
-    const awaitsGossip = this.client.route === 'packets' && searches.length === 0;
+    const isByStream = this.#invitedByStream.delete(peer);
+    const awaitsGossip = this.client.route === 'packets' && !isByStream && searches.length === 0;
     const repair = new RepairRun(this.#state, this.client, {
       peer,
       settled: awaitsGossip ? Math.max(1, this.#stableTime) : Number.MAX_SAFE_INTEGER,
       arriving: (keyspace) => (searches.length === 0 ? this.#watermarks.in(keyspace) : []),
       isThorough: cause === 'thorough' || searches.length > 0,
       isAwaited: searches.length > 0,
+      isByStream,
       done: () => {
+        if (this.client.route === 'stream' && !isByStream && repair.hasDiffered)
+          this.client.invite(peer);
         this.#ended(repair, cause);
         for (const done of searches) done(repair.isComplete && !this.#hasReceivedDeleted);
       },

@@ -25,6 +25,7 @@ function scene(entries = 0) {
     arriving: () => [],
     isThorough: false,
     isAwaited: false,
+    isByStream: false,
     done,
   };
   const repair = new RepairRun(node.state, node.repairs.client, options);

@@ -173,10 +173,8 @@ interface Load {
   readonly flushes?: boolean;
 }
 
-const LOADS: Readonly<
-  Record<string, Load & { readonly firstMs: number; readonly laterMs?: number }>
-> = {
-  occasional: { count: 12, everyMs: 300, firstMs: 250, laterMs: 250 },
+const LOADS: Readonly<Record<string, Load & { readonly firstMs: number }>> = {
+  occasional: { count: 12, everyMs: 300, firstMs: 250 },
   flushed: { count: 12, everyMs: 300, flushes: true, firstMs: 300 },
   sustained: { count: 160, everyMs: 25, firstMs: 1_500 },
   large: { count: 12, everyMs: 300, bytes: 5_000, firstMs: 1_500 },
@@ -193,10 +191,7 @@ slow(
         world.cut(a.node, b.node);
         const took = await delays(world, a, b, load);
         assert.ok(Math.max(...took) <= load.firstMs, `${name}: ${Math.max(...took)} ms at first`);
-        assert.ok(
-          (took.at(-1) ?? NaN) <= (load.laterMs ?? 30),
-          `${name}: ${took.at(-1)} ms later on`,
-        );
+        assert.ok((took.at(-1) ?? NaN) <= 30, `${name}: ${took.at(-1)} ms later on`);
       });
     }
   },
@@ -209,7 +204,7 @@ async function blockPackets(world: World, [a, b]: [Member, Member, ...Member[]])
     [b, a],
   ] as const) {
     const took = await delays(world, from, to, { count: 10, everyMs: 500 });
-    assert.ok(Math.max(...took) <= 4_000, `${Math.max(...took)} ms at first`);
+    assert.ok(Math.max(...took) <= 1_500, `${Math.max(...took)} ms at first`);
     assert.ok((took.at(-1) ?? NaN) <= 50, `${took.at(-1)} ms later on`);
   }
 }

@@ -139,9 +139,9 @@ export class Broadcasts {
    * Queues an event for retransmission in packets, because no connection could deliver it. Does nothing if its key is
    * already queued.
    */
-  requeue(list: RepeatList, { table, key, message }: Queued): void {
+  requeue({ table, key, message }: Queued): void {
     const event = { table, key, message, sends: 0, sentAt: 0 };
-    if (this.#all.every((each) => each.get(event) === undefined)) this.retransmit(list, [event]);
+    if (this.#all.every((each) => each.get(event) === undefined)) this.retransmit('own', [event]);
   }
 
   /** Counts a send of each event, and queues those that have sends left. */
@@ -156,8 +156,8 @@ export class Broadcasts {
   }
 
   /**
-   * Returns in how many rounds an event is sent. A relayed one makes `retransmitLimit` packets, as in Go. A local write
-   * gets as many whole rounds, because nobody else has it yet.
+   * Returns in how many rounds an event is sent. A local write gets `retransmitLimit` rounds, because nobody else has it
+   * yet. A relayed one gets as many as Go needs for that many packets.
    */
   #sendLimit(list: RepeatList): number {
     const { gossipNodes, retransmitMult } = this.#state.options;

@@ -17,7 +17,7 @@ import { MAX_RECENT_PACKETS } from './recent-packets.ts';
  * wait about twice as long, so that the writes of one steady writer share fewer digests.
  *
  * The naming is also the writer's only acknowledgement. As long as it has heard none, its digests appoint new deputies.
- * After `retransmitMult` of those it gives up.
+ * Those wait only briefly. After `retransmitMult` such digests the writer gives up.
  */
 
 type Context = Uses<'clock' | 'life' | 'options' | 'random'>;
@@ -30,20 +30,28 @@ export const WRITER: Rank = 2;
 const FIRST_WAIT = 0.75;
 const RANK_WAIT = 0.25;
 const JITTER = 0.125;
+/** In place of the first wait, where a loss is likely. */
+const SHORT_WAIT = 0.075;
 /** What the writer's own naming adds. */
 const STEADY_WAIT = 0.8;
 
 /** Stands for the time of the timer while the due digests are sent. It is set anew afterwards. */
 const SENDING = -Infinity;
 
-interface Duty {
+interface Terms {
+  /** What the later ranks add for the way to the others and back. */
+  readonly roundTripMs?: number;
+  /** Only for a packet of this node: its writes. */
+  readonly writes?: readonly EntryLocation[] | undefined;
+  /** Whether some member probably lacks the packet. */
+  readonly isUrgent?: boolean;
+}
+
+interface Duty extends Terms {
   readonly packet: RecentPacket;
   /** The duty lasts at least until the packet has been named this often. */
   readonly leastCount: number;
-  /** What the later ranks add for the way to the others and back. */
   readonly roundTripMs: number;
-  /** Only for a packet of this node: its writes. */
-  readonly writes: readonly EntryLocation[] | undefined;
   rank: Rank;
   dueAt: number;
   sentCount: number;
@@ -78,7 +86,7 @@ export class Digests {
   }
 
   /** Takes on the duty for a packet, which must then be named at least once more. */
-  take(packet: RecentPacket, rank: Rank, roundTripMs = 0, writes?: readonly EntryLocation[]): void {
+  take(packet: RecentPacket, rank: Rank, { roundTripMs = 0, writes, isUrgent }: Terms = {}): void {
     if (this.#duties.has(packet.id) || this.#duties.size >= MAX_RECENT_PACKETS) return;
     const leastCount = packet.namedCount + 1;
     const duty = {
@@ -92,7 +100,7 @@ export class Digests {
       isPutOff: false,
     };
     this.#duties.set(packet.id, duty);
-    this.#wait(duty);
+    this.#wait(duty, isUrgent);
   }
 
   /** Notes that a member other than its writer has named a packet to all. */
@@ -124,9 +132,12 @@ export class Digests {
     this.#move(duty, Infinity);
   }
 
-  #wait(duty: Duty): void {
+  #wait(duty: Duty, isUrgent = false): void {
     const { clock, options, random } = this.#state;
-    const intervals = FIRST_WAIT + RANK_WAIT * duty.rank + JITTER * randomFraction(random);
+    const intervals =
+      (isUrgent ? SHORT_WAIT : FIRST_WAIT) +
+      RANK_WAIT * duty.rank +
+      JITTER * randomFraction(random);
     const waitMs = intervals * options.gossipIntervalMs + (duty.rank > 0 ? duty.roundTripMs : 0);
     this.#move(duty, clock.now() + waitMs);
   }
@@ -189,7 +200,7 @@ export class Digests {
       else {
         duty.sentCount += 1;
         duty.rank = WRITER;
-        this.#wait(duty);
+        this.#wait(duty, appoints && duty.packet.namedCount === 0);
       }
     }
   }

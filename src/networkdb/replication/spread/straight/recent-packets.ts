@@ -20,8 +20,6 @@ export interface RecentPacket {
 
 /** What this node has lately seen of one keyspace. */
 export interface Traffic {
-  /** When the first packet came or left. The packets that it named may be from before this node's join. */
-  readonly since: number;
   /** The packets that this node may name, oldest first. */
   readonly latest: RecentPacket[];
   /** When nobody had named one of our packets in the end. Reset by the next one that is named. */
@@ -54,23 +52,22 @@ export class RecentPackets {
     this.#traffic = state.networks.untilLeave(() => new Map<Keyspace, Traffic>());
   }
 
+  /** Whether packets come so fast that some may be forgotten while others still name them. */
+  get isCrowded(): boolean {
+    return this.#byId.size > MAX_RECENT_PACKETS / 2;
+  }
+
   get(id: number): RecentPacket | undefined {
     return this.#byId.get(id);
   }
 
   trafficOf(keyspace: Keyspace): Traffic {
     const ofNetwork = this.#traffic.of(networkOf(keyspace));
-    let traffic = ofNetwork.get(keyspace);
-    if (traffic === undefined) {
-      traffic = { since: this.#state.clock.now(), latest: [], unheardAt: -Infinity };
-      ofNetwork.set(keyspace, traffic);
-    }
-    return traffic;
+    return ofNetwork.getOrInsertComputed(keyspace, () => ({ latest: [], unheardAt: -Infinity }));
   }
 
   /**
-   * @param isLate - whether it came on request. Such a packet is not named to others: if each late receiver named it
-   * anew, it could outlive the first copies, and go round for ever
+   * @param isLate - whether it came on request. It may then be old, so `latestIds` leaves it out
    */
   add(
     { id, keyspace, writer, body }: Pick<RecentPacket, 'body' | 'id' | 'keyspace' | 'writer'>,

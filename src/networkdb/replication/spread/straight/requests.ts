@@ -29,6 +29,8 @@ interface Missing {
   /** How often each packet has been asked for, by id. */
   readonly tries: Map<number, number>;
   namer: string;
+  /** The member that was asked last. */
+  asked?: string;
   timer: Timer;
 }
 
@@ -57,13 +59,13 @@ export class Requests {
     if (missing.tries.size < MAX_MISSING) missing.tries.getOrInsert(id, 0);
   }
 
-  /** @returns whether the packet had been asked for */
-  arrived(keyspace: Keyspace, id: number): boolean {
+  /** @returns the member that was asked for the packet, if it had been asked for */
+  arrived(keyspace: Keyspace, id: number): string | undefined {
     const missing = this.#missing.get(keyspace);
-    if (missing === undefined) return false;
+    if (missing === undefined) return undefined;
     const tries = missing.tries.get(id) ?? 0;
     this.#drop(keyspace, missing, id);
-    return tries > 0;
+    return tries > 0 ? missing.asked : undefined;
   }
 
   #drop(keyspace: Keyspace, { timer, tries }: Missing, id: number): void {
@@ -88,6 +90,7 @@ export class Requests {
     for (const [id, count] of asked) missing.tries.set(id, count + 1);
     const waitMs = ANSWER_WAIT * options.gossipIntervalMs + membership.pings.roundTripMsTo(member);
     missing.timer = this.#askAfter(keyspace, waitMs);
+    missing.asked = member;
     this.#ask(
       member,
       keyspace,

@@ -12,21 +12,22 @@ import {
   STRAIGHT_OVERHEAD_BYTES,
   wrapGossip,
 } from '../../../../codec/index.ts';
-import { sample, utf8Length } from '../../../../runtime/index.ts';
+import { utf8Length } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
 import type { Audience, Audiences } from '../audience.ts';
 import { NEW_MEMBER_MS } from '../audience.ts';
-import { DeafMembers } from './deaf-members.ts';
+import { Deafness } from './deafness.ts';
 import { Digests, WRITER } from './digests.ts';
+import { Followers } from './followers.ts';
 import type { RecentPacket } from './recent-packets.ts';
 import { RecentPackets } from './recent-packets.ts';
 import { MAX_REQUESTED, Requests } from './requests.ts';
 
 /*
  * The way of a small, occasional write. Its writer seals one packet, and sends it straight to each holder of the
- * keyspace. Nobody acknowledges it, and nobody passes it on. Each packet names the last few that its sender has seen,
+ * keyspace. Nobody acknowledges it. Each packet names the last few that its sender has seen,
  * and a member that lacks one of them asks for it (`requests.ts`). If no other member writes soon, a deputy sends all a
  * digest, which only names packets (`digests.ts`).
  *
@@ -37,8 +38,9 @@ import { MAX_REQUESTED, Requests } from './requests.ts';
  *                    packet 7 ────▶
  *
  * So a write costs each member one packet, or two if it stands alone. The naming comes by another path than the packet,
- * which covers a cut path, a member that the writer has not heard of, and a writer that dies halfway. Two cases need
- * links: a writer whose packets nobody names, and a member that no packet reaches (`deaf-members.ts`).
+ * which covers a cut path, a member that the writer has not heard of, and a writer that dies halfway. A member that had
+ * to ask names the packet in turn, and is sent that writer's next ones (`followers.ts`). Two cases need links: a writer
+ * whose packets nobody names, and a member that no packet reaches (`deafness.ts`).
  */
 
 type Context = Uses<
@@ -89,7 +91,8 @@ const MAX_KEPT_BYTES = 9_000;
 
 /** Sends and receives straight packets. */
 export class StraightPackets {
-  readonly deaf: DeafMembers;
+  readonly deafness: Deafness;
+  readonly followers: Followers;
   readonly #state: Context;
   readonly #audiences: Audiences;
   readonly #recent: RecentPackets;
@@ -99,13 +102,20 @@ export class StraightPackets {
   #lossAt = -Infinity;
   /** It starts at random. If two writers use one id at a time, only the mending of those packets suffers. */
   #lastId: number;
+  /** The members take turns as deputies, so that a writer that reaches only a few soon finds one of them. */
+  #deputyTurn: number;
 
   constructor(state: Context, audiences: Audiences, onUnheard: OnUnheard) {
     this.#state = state;
     this.#audiences = audiences;
     this.#lastId = state.random.uint32() & ID_MASK;
+    this.#deputyTurn = state.random.uint32() >>> 16;
     this.#ownMark = deputyMark(state.localName);
-    this.deaf = new DeafMembers(state);
+    this.deafness = new Deafness(state);
+    this.followers = new Followers(state, (member, kind, writer) => {
+      const from = state.localName;
+      this.#post([member], encodeStraightPacket({ kind: STRAIGHT_KIND[kind], from, writer }));
+    });
     this.#recent = new RecentPackets(state);
     this.#requests = new Requests(state, audiences, (...request) => this.#request(...request));
     this.#digests = new Digests(state, {
@@ -130,7 +140,8 @@ export class StraightPackets {
 
   /** Whether our packets to a keyspace probably get nowhere. */
   isUnheard(keyspace: Keyspace): boolean {
-    return this.#state.clock.now() - this.#recent.trafficOf(keyspace).unheardAt < UNHEARD_MS;
+    const { unheardAt } = this.#recent.trafficOf(keyspace);
+    return this.#state.clock.now() - unheardAt < UNHEARD_MS || this.deafness.isRecent;
   }
 
   /** The room for writes in one packet. */
@@ -162,8 +173,8 @@ export class StraightPackets {
     const packet = this.#recent.add({ id, keyspace, writer: localName, body }, false);
     // While our packets are unheard, the router puts these writes on links too.
     if (deputies.length === 0 || this.isUnheard(keyspace)) return;
-    const farthestMs = Math.max(...deputies.map((name) => membership.pings.roundTripMsTo(name)));
-    this.#digests.take(packet, WRITER, farthestMs, locations);
+    const roundTripMs = Math.max(...deputies.map((name) => membership.pings.roundTripMsTo(name)));
+    this.#digests.take(packet, WRITER, { roundTripMs, writes: locations });
   }
 
   /** Handles the body of a message. @returns the writes in it @throws CodecError for invalid input */
@@ -171,7 +182,8 @@ export class StraightPackets {
     const message = decodeStraightPacket(body);
     const { from, kind } = message;
     if (from === this.#state.localName) return NO_BYTES;
-    if (kind === STRAIGHT_KIND.deaf) this.deaf.askedBy(from);
+    if (kind === STRAIGHT_KIND.follow) this.followers.add(message.writer, from);
+    else if (kind === STRAIGHT_KIND.unfollow) this.followers.remove(message.writer, from);
     else if (!this.#holds(message.keyspace)) return message.writes;
     else if (kind === STRAIGHT_KIND.writes) this.#receiveWrites(message, body);
     else if (kind === STRAIGHT_KIND.digest) this.#receiveDigest(message);
@@ -187,12 +199,28 @@ export class StraightPackets {
   #receiveWrites(message: StraightPacket, body: Uint8Array): void {
     const { from, ids, keyspace } = message;
     const id = ids[0];
-    if (id === undefined || this.#recent.get(id) !== undefined) return;
-    if (body.length > MAX_KEPT_BYTES) return;
-    const isLate = this.#requests.arrived(keyspace, id);
-    const packet = this.#recent.add({ id, keyspace, writer: from, body }, isLate);
-    this.#serveIfDeputy(message, packet);
+    if (id === undefined || body.length > MAX_KEPT_BYTES) return;
+    if (this.#recent.get(id) !== undefined) return this.followers.arrived(from, true);
+    const source = this.#requests.arrived(keyspace, id);
+    const packet = this.#recent.add({ id, keyspace, writer: from, body }, source !== undefined);
+    const followers = this.followers.of(from);
+    if (followers !== undefined) this.#passOn(packet, followers);
+    this.#serveIfDeputy(message, packet, false);
     this.#heardNamedBeside(message);
+    if (source === undefined) return this.followers.arrived(from, false);
+    if (!this.isLossy) return;
+    this.followers.follow(from, source);
+    // Members that only this node reaches may lack it too. Among nodes that forget it soon, that could go on for ever.
+    if (!this.#recent.isCrowded) this.#digests.take(packet, 0);
+  }
+
+  #passOn({ body, keyspace }: RecentPacket, followers: readonly string[]): void {
+    const { counters, pacer } = this.#state;
+    const { peers } = this.#audiences.of(keyspace);
+    const members = followers.filter((name) => peers.includes(name));
+    if (members.length === 0 || !pacer.hasSpareCredit() || !pacer.hasRoomFor(members)) return;
+    counters.add('tables.sent.detours', members.length);
+    this.#postWrites(members, wrapGossip(GOSSIP_TYPE.straight, body));
   }
 
   /** Handles the digest in a packet with writes. */
@@ -210,14 +238,18 @@ export class StraightPackets {
   #receiveDigest(message: StraightPacket): void {
     for (const id of message.ids) {
       const packet = this.#heardNamed(id, message.from, message.keyspace);
-      if (packet?.writer === message.from) this.#serveIfDeputy(message, packet);
+      if (packet?.writer === message.from) this.#serveIfDeputy(message, packet, true);
     }
   }
 
-  #serveIfDeputy({ deputies, from }: StraightPacket, packet: RecentPacket): void {
-    if ((deputies & 0xffff) === this.#ownMark) this.#digests.take(packet, 0);
-    else if (deputies >>> 16 === this.#ownMark)
-      this.#digests.take(packet, 1, this.#state.membership.pings.roundTripMsTo(from));
+  #serveIfDeputy(message: StraightPacket, packet: RecentPacket, isOverdue: boolean): void {
+    const { deputies, from } = message;
+    const isFirst = (deputies & 0xffff) === this.#ownMark;
+    if (!isFirst && deputies >>> 16 !== this.#ownMark) return;
+    const roundTripMs = this.#state.membership.pings.roundTripMsTo(from);
+    // Just after a member has arrived, the writer may not know them all.
+    const isUrgent = isOverdue || this.#hasNewMember(packet.keyspace);
+    this.#digests.take(packet, isFirst ? 0 : 1, { roundTripMs, isUrgent });
   }
 
   /** @returns the named packet, if this node has it */
@@ -233,20 +265,18 @@ export class StraightPackets {
   }
 
   #request(member: string, keyspace: Keyspace, ids: readonly number[]): void {
-    const { clock, counters } = this.#state;
     if (!this.#holds(keyspace)) return;
-    if (clock.now() - this.#recent.trafficOf(keyspace).since >= NEW_MEMBER_MS) this.noteLoss();
-    counters.add('tables.sent.requests');
+    if (!this.#hasNewMember(keyspace)) this.noteLoss();
+    this.#state.counters.add('tables.sent.requests');
     this.#post([member], this.#encode(STRAIGHT_KIND.request, keyspace, ids));
   }
 
-  /** Sends the packets that a holder of their keyspace asks for. Others may lack them too, so they are named again. */
+  /** Sends the packets that a holder of their keyspace asks for. */
   #answer({ from, ids, keyspace }: StraightPacket): void {
-    const { clock, counters, pacer } = this.#state;
-    const { grewAt, peers } = this.#audiences.of(keyspace);
+    const { counters, pacer } = this.#state;
+    const { peers } = this.#audiences.of(keyspace);
     if (!peers.includes(from)) return;
-    // A new member asks for the packets from before its join, which is no sign of loss.
-    if (clock.now() - grewAt >= NEW_MEMBER_MS) this.noteLoss();
+    if (!this.#hasNewMember(keyspace)) this.noteLoss();
     for (const id of new Set(ids.slice(0, MAX_REQUESTED))) {
       const packet = this.#recent.get(id);
       if (packet?.keyspace !== keyspace) continue;
@@ -255,8 +285,6 @@ export class StraightPackets {
       packet.answerCount += 1;
       counters.add('tables.sent.answers');
       this.#postWrites([from], wrapGossip(GOSSIP_TYPE.straight, packet.body));
-      const isOwn = packet.writer === this.#state.localName;
-      if (!isOwn && packet.namedCount < this.#wantedCount()) this.#digests.take(packet, 1);
     }
   }
 
@@ -280,16 +308,24 @@ export class StraightPackets {
     return ids;
   }
 
-  /** Two random members, if possible no suspects. */
+  /** The next two members, if possible no suspects. */
   #chooseDeputies(peers: readonly string[]): string[] {
-    const { membership, random } = this.#state;
-    const drawn = sample(random, peers, 4);
-    const sound = drawn.filter((name) => !membership.isSuspect(name));
+    const first = (this.#deputyTurn += 2) % peers.length;
+    const drawn = [...peers.slice(first, first + 4), ...peers.slice(0, Math.min(first, 4))];
+    const sound = drawn.filter((name) => !this.#state.membership.isSuspect(name));
     return (sound.length > 0 ? sound : drawn).slice(0, 2);
   }
 
   #wantedCount(): number {
     return this.isLossy ? Math.ceil(NAMINGS_UNDER_LOSS * this.#state.options.retransmitMult) : 1;
+  }
+
+  /** It may be this node. A new member asks for the packets from before its join, which is no sign of loss. */
+  #hasNewMember(keyspace: Keyspace): boolean {
+    const { attachments, clock } = this.#state;
+    const { grewAt, network } = this.#audiences.of(keyspace);
+    const { isSynced = false, readyAt } = attachments.held(network) ?? {};
+    return !isSynced || clock.now() - Math.max(grewAt, readyAt ?? -Infinity) < NEW_MEMBER_MS;
   }
 
   #holds(keyspace: Keyspace): boolean {

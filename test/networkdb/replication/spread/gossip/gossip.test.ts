@@ -32,7 +32,7 @@ const killAll = (nodes: readonly FakeNode[]): void => {
 
 for (const { members, options, most } of [
   { members: 'of this library', options: {}, most: 1 },
-  { members: 'of Go', options: { features: 'go' }, most: 12 },
+  { members: 'of Go', options: { features: 'go' }, most: 7.5 },
 ] as const) {
   // @shows saving-10
   slow(
@@ -79,7 +79,7 @@ test('while members arrive, a write reaches one that its writer has not heard of
   cluster.clock.runFor(500);
   a.engine.events.nodeGone(unheard.asClusterNode());
   a.engine.writer.create(at('k'), encode('v'));
-  assert.ok(cluster.clock.runUntil(() => entries(unheard) === 1, 250));
+  assert.ok(cluster.clock.runUntil(() => entries(unheard) === 1, 50));
   killAll([...nodes, newcomer]);
 });
 

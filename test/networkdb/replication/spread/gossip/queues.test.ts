@@ -28,7 +28,7 @@ test('a write is no longer retransmitted once a newer one to its key takes anoth
 test('a write that a connection failed to deliver does not displace a newer one', () => {
   const node = among('a', 'b');
   node.gossip.add('own', node.write('k', { time: 2 }));
-  node.gossip.retry('own', node.write('k'));
+  node.gossip.retry(node.write('k'));
   assert.deepEqual(distinctWrites(node.run(3_000)), ['k@2']);
 });
 

@@ -11,12 +11,13 @@ import {
   NO_BYTES,
   STRAIGHT_KIND,
 } from '../../../../../src/codec/index.ts';
+import { EVERY_WRITER } from '../../../../../src/networkdb/replication/spread/straight/followers.ts';
 import { MAX_RECENT_PACKETS } from '../../../../../src/networkdb/replication/spread/straight/recent-packets.ts';
 import { atMost } from '../../../../support/costs.ts';
 import type { BareGossip } from '../gossip/bare-gossip.ts';
 import { among, distinctWrites } from '../gossip/bare-gossip.ts';
 
-const { deaf, digest, request } = STRAIGHT_KIND;
+const { digest, follow, request } = STRAIGHT_KIND;
 const PROD = asKeyspace('prod');
 
 function receive(node: BareGossip, fields: Partial<StraightPacket>): void {
@@ -75,9 +76,24 @@ test('a flood of packets for one deputy shares its digests, and only the newest 
 test('only a few members are helped as deaf, and not for ever', () => {
   const names = Array.from({ length: 20 }, (_, at) => `m${at}`);
   const node = among(...names);
-  const helped = (): readonly string[] => node.straight.deaf.among(node.audiences.of(PROD));
-  for (const from of ['stranger', ...names]) receive(node, { kind: deaf, from });
+  const helped = (): readonly string[] => node.straight.followers.of(EVERY_WRITER) ?? [];
+  for (const from of ['stranger', ...names]) receive(node, { kind: follow, from });
   assert.deepEqual(helped(), names.slice(0, 8));
   node.run(16_000);
   assert.deepEqual(helped(), []);
+});
+
+test("a writer's packets are passed on only to a few holders of their keyspace, and not for ever", () => {
+  const names = Array.from({ length: 20 }, (_, at) => `m${at}`);
+  const node = among('a', ...names);
+  node.list('outsider');
+  for (const from of ['stranger', 'outsider', ...names])
+    receive(node, { kind: follow, from, writer: 'a' });
+  for (const id of [1, 1]) receiveWrite(node, id);
+  assert.deepEqual(
+    node.run(61_000).map(({ to }) => to),
+    names.slice(0, 7),
+  );
+  receiveWrite(node, 2);
+  assert.deepEqual(node.run(1_000), []);
 });
