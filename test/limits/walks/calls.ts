@@ -524,8 +524,8 @@ export const CALLS: Walks = {
       reach: async (scene) => {
         for (const key of keys(1_000)) scene.a.lasting.set(key, 'x'.repeat(500));
         await scene.a.network.flush();
-        // A source answers eight joiners at once.
-        await Promise.all(keys(16).map(() => scene.add()));
+        // A source answers eight joiners at once, and each joiner picks its source at random.
+        await Promise.all(keys(28).map(() => scene.add()));
       },
     },
   ],
