@@ -5,6 +5,7 @@ import { answeredOf, cutOffOf, isOutOfReach, isPresent, named } from '../survey/
 import type { Cluster } from './connect.ts';
 import { EXIT } from './failure.ts';
 import type { Holder } from './holders.ts';
+import { findKeepers } from './keepers.ts';
 
 /**
  * What a command sees of the cluster. Commands survey through it, so that none shows one side of a split without
@@ -59,6 +60,25 @@ export class ClusterView {
       const text = `no member that answers is ready on the network ${JSON.stringify(network)}`;
       this.#terminal.tell(`note: ${printable(text)}, ${MAY_LACK}`);
     }
+  }
+
+  /**
+   * Surveys the cluster for a command on one network. If that has no member, its keepers count as members. Notes if
+   * its latest entries may be with a holder that is silent or down.
+   */
+  async surveyOf(network: string, effect = ''): Promise<Survey> {
+    const { client } = await this.#session();
+    const keeping = await findKeepers(client, await this.survey(effect), [network]);
+    this.checkReady(keeping.survey, [network]);
+    const silent = keeping.live.has(network) ? undefined : keeping.silent.get(network);
+    const holder =
+      silent === undefined ? "another host's tables file" : `the failed member ${silent}`;
+    if (silent !== undefined || keeping.ofOldFiles.length > 0) {
+      this.#lacksTables = true;
+      const text = `${holder} may have newer entries of the network ${JSON.stringify(network)}`;
+      this.#terminal.tell(`note: ${printable(text)}`);
+    }
+    return keeping.survey;
   }
 
   /** For a command that reads from one member: says if that member is joining, and looks for a split. */

@@ -92,9 +92,13 @@ slow('export fails, and names the idle network whose holders are all silent', as
   const { exitCode, told } = await run(['export']);
   const gaps = told.filter((it) => it.includes('may have newer entries')).join();
   assert.deepEqual([exitCode, gaps.includes('acme'), gaps.includes('initech')], [1, true, false]);
+  const notesOf = async (network: string): Promise<string> =>
+    (await run(['get', network, 'settings'])).told.join();
+  assert.match(await notesOf('acme'), /the failed member d\d may have newer entries/);
+  assert.doesNotMatch(await notesOf('acne'), /newer entries/);
 });
 
-slow('export and get do not take an old file for current, until the last one is back', async () => {
+slow('no command takes an old file for current, until the last one is back', async () => {
   const cluster = new DbCluster();
   const disks = [new MemoryFiles(), new MemoryFiles()];
   const boot = async (at: number) => {
@@ -123,11 +127,22 @@ slow('export and get do not take an old file for current, until the last one is 
   assert.equal(stale.exitCode, 1);
   assert.match(stale.told.join(), /acme: another host's tables file may have newer entries/);
   assert.match((await run('get', 'acme', 'settings')).told.join(), /note: /);
+  const status = await run('status', '--json');
+  assert.match(status.output, /"code": ?"old-file"[^]*acme/);
+  for (const words of [
+    ['set', 'acme', 'settings', 'seats', '3'],
+    ['export', 'acme', 'settings', '--plain'],
+  ]) {
+    const { exitCode, told } = await run(...words);
+    assert.match(told.join(), /another host's tables file may have newer entries of .*acme/);
+    assert.deepEqual([exitCode, status.exitCode], [1, 1]);
+  }
 
   await settleFully(cluster, (await boot(1)).join(['10.1.0.1']));
   await sleep(10_000);
   const { exitCode, output } = await run('export');
   assert.deepEqual([exitCode, output.includes('gold')], [0, true]);
+  assert.doesNotMatch((await run('status', '--json')).output, /old-file/);
 });
 
 slow('status names a network that has too few copies', async () => {

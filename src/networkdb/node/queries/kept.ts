@@ -33,6 +33,20 @@ export function* keeperLines(
   for (const line of replica.failureReports.idleHolders()) if (isWanted(line.network)) yield line;
 }
 
+/** The networks without a member whose kept copy may be old. */
+export function oldNetworks(state: TableEngine['state']): string[] {
+  const { attachments, replica } = state;
+  return [...attachments.keptNetworks]
+    .filter((it) => hasOldFile(state, it) && keepsIdle(state, it) && replica.liveLasting(it) > 0)
+    .filter(
+      (it) =>
+        !attachments
+          .holders(it)
+          .some((holder) => holder !== state.localName && attachments.isReady(it, holder)),
+    )
+    .sort();
+}
+
 /** Whether a kept copy is from a tables file that ended before or beside another, and has met no newer one. */
 function hasOldFile({ attachments, replica }: TableEngine['state'], network: string): boolean {
   const { keeps, savedCopy } = attachments.own(network) ?? {};

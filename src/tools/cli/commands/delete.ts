@@ -1,4 +1,4 @@
-import { Actor, surveyToAct } from '../actors.ts';
+import { Actor, ONE_GROUP } from '../actors.ts';
 import { changeEntry } from '../change-entry.ts';
 import type { Command } from '../command.ts';
 
@@ -12,7 +12,7 @@ export const deleteEntry: Command = {
     const cluster = await context.session();
     const actor = new Actor(
       cluster,
-      await surveyToAct(cluster, context.clusterView, network),
+      await context.clusterView.surveyOf(network, ONE_GROUP),
       network,
     );
     return changeEntry(context, actor, { table, key, value: null });

@@ -19,7 +19,13 @@ export const get: Command = {
     if (key !== undefined && prefix !== undefined)
       throw new Failure(EXIT.usage, 'give a key or --prefix, not both');
     const session = await context.session();
-    const holder = await findOnNetwork(session, network, table, true);
+    const holder = await findOnNetwork(session, network, table, true).catch(
+      async (error: unknown) => {
+        // Its notes tell silent holders from a misspelt name.
+        await context.clusterView.surveyOf(network).catch(() => null);
+        throw error;
+      },
+    );
     await context.clusterView.readsFrom(holder);
     const rows = new Spool<Entry>(terminal);
     let entries = 0;

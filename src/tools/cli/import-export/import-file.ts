@@ -1,6 +1,6 @@
 import type { Survey } from '../../survey/index.ts';
 import { counted } from '../../survey/index.ts';
-import { Actor, ONE_GROUP, surveyToAct } from '../actors.ts';
+import { Actor, ONE_GROUP } from '../actors.ts';
 import type { Backup, Tally } from './backup.ts';
 import { readBackup } from './backup.ts';
 import type { CommandContext } from '../command.ts';
@@ -138,7 +138,7 @@ async function openSettings(context: CommandContext): Promise<ImportFile> {
     throw badFile(options, (error as Error).message);
   });
   const cluster = await context.session();
-  const survey = await surveyToAct(cluster, context.clusterView, network);
+  const survey = await context.clusterView.surveyOf(network, ONE_GROUP);
   const actor = new Actor(cluster, survey, network);
   return {
     ...(await backupOfSettings(context, actor, table, settings)),
