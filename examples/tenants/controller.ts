@@ -35,6 +35,7 @@ export function openController(db: NetworkDB) {
     const { network, policies } = await serve(name);
     // Without the deletes, the leave would warn that it drops the last copy.
     for (const key of policies.keys()) policies.delete(key);
+    await network.flush();
     network.leave({ forget: true });
   }
 

@@ -41,6 +41,7 @@ import {
   encodeNews,
   encodeNodeEvent,
   encodeStops,
+  encodeWipes,
   encodeTableEvent,
   encodeWriteAck,
   joinNetworkPushPull,
@@ -224,16 +225,19 @@ const capabilities: WireKind<CapabilitiesValue> = {
   },
 };
 
-const joinLists: WireKind<JoinLists> = {
-  write: ({ failed, stops }) =>
+/** The samples of earlier releases have no `wipes`. */
+const joinLists: WireKind<Omit<JoinLists, 'wipes'> & Partial<JoinLists>> = {
+  write: ({ failed, stops, wipes = [] }) =>
     joinNetworkPushPull({ time: 1, node: 'n1' }, [
       ...encodeFailedMembers(failed),
       encodeStops(stops),
+      encodeWipes(wipes),
     ]),
   read: (bytes) => {
-    const lists: JoinLists = { failed: [], stops: [] };
+    const lists: JoinLists = { failed: [], stops: [], wipes: [] };
     Array.from(readPushPull(bytes, lists));
-    return lists;
+    const { wipes, ...older } = lists;
+    return wipes.length > 0 ? lists : older;
   },
 };
 

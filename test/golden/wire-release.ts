@@ -204,6 +204,18 @@ function addExtensions(add: Add): void {
     failed: [{ ...holder, held: ['prod'], saves: true, hasEnded: true }],
     stops: [],
   });
+  add('joinLists', {
+    failed: [],
+    stops: [],
+    wipes: [{ network: 'prod', upTo: date, isUndone: true }],
+  });
+  add('networkEvent', {
+    kind: 'join',
+    ...attachment,
+    wipedUpTo: date,
+    isWipeUndone: true,
+    emptyAt: date,
+  });
   const nodes = [{ ...PUSH_PULL_NODES[0], replacedStartId: Uint8Array.of(9, 8, 7, 6) }];
   add('streamMessage', { type: 'pushPull', join: true, nodes, userState: new Uint8Array(0) });
 }

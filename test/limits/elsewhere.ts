@@ -29,6 +29,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['networkdb/tables/file/tables-file-promises', 'forgotten deletes hold'],
   ],
   // The earliest give way, and every report ends after a day.
+  'removed networks that a node remembers': [['networkdb/replica/known-wipes', 'the latest 1,024']],
   'failed members that a newcomer is told of': [
     ['networkdb/replica/peers/failure-reports', 'a limited number of reports'],
     ['networkdb/replica/peers/failure-reports', 'a report ends when'],

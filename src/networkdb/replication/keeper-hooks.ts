@@ -1,4 +1,4 @@
-import type { KeepRequest, NetworkEvent } from '../../codec/index.ts';
+import type { KeepRequest, NetworkEvent, Wipe } from '../../codec/index.ts';
 import type { OwnAttachment } from '../replica/peers/attachments.ts';
 
 /** What replication asks of this node's keepers, and tells them (`node/keepers/keepers.ts`). */
@@ -17,7 +17,7 @@ export interface KeeperHooks {
   stoppedWithFile(member: string): void;
   /** A member has left a network. */
   heardOfLeave(event: NetworkEvent): void;
-  heardOfWipe(network: string, node: string, upTo: number): void;
+  heardOfWipe(wipe: Wipe): void;
   /** A joiner asks whether this node has a network. */
   wake(network: string): void;
 }

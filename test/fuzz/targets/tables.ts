@@ -199,7 +199,7 @@ export function tableTargets(): FuzzTarget[] {
       name: 'network push/pull',
       seeds: [pushPull, withFailedMember],
       run: (data) => {
-        Array.from(readPushPull(data, { failed: [], stops: [] }));
+        Array.from(readPushPull(data, { failed: [], stops: [], wipes: [] }));
         return decodeNetworkPushPull(data);
       },
     },

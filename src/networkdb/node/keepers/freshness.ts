@@ -7,7 +7,7 @@ import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Replication } from '../../replication/index.ts';
 import { holdersBeyond } from '../readiness/kept-copies.ts';
-import { OldFiles } from '../readiness/old-files.ts';
+import { endDoubt, OldFiles } from '../readiness/old-files.ts';
 import type { Standings } from '../readiness/standings.ts';
 import type { Agenda } from './agenda.ts';
 
@@ -34,6 +34,7 @@ type Context = Uses<
   | 'nodes'
   | 'options'
   | 'replica'
+  | 'store'
 >;
 
 type Parts = Pick<Replication, 'bulkSync' | 'clusterGossip' | 'unknown'> & {
@@ -200,10 +201,10 @@ export class Freshness {
     }));
   }
 
-  #nextSource(own: OwnAttachment, { compared, failed }: Attempt): string | undefined {
+  #nextSource(own: OwnAttachment, { compared, failed, oldFiles }: Attempt): string | undefined {
     const { state } = this.#parts;
     const { network, origin } = own;
-    const live = this.#liveHolders(network);
+    const live = this.#liveHolders(network).filter((it) => oldFiles.trusts(it));
     // A node that has left in the middle of its join only passes its writes on, and one without room can fetch no more.
     const isNeedless =
       (own.keeps === 'fetching' && origin?.kind !== 'asked') || own.hasRefusedWrites === true;
@@ -290,9 +291,12 @@ export class Freshness {
     attempt.compared.add(source);
     if (own.readyAt !== null || own.hasRefusedWrites === true) return;
     const isOpen = own.keeps === 'fetching' || this.#hasFailedHolder(own.network);
-    if (wasLive && attachments.isReady(own.network, source))
+    const isLive = wasLive && attachments.isReady(own.network, source);
+    attempt.oldFiles.noteHolders();
+    if (isLive && attempt.oldFiles.trusts(source)) {
+      attempt.oldFiles.copied(source);
       this.#set(own, isOpen && keeps === 'unwitnessed' ? keeps : 'live');
-    else if (own.keeps === 'fetching' && keeps === 'old') {
+    } else if (own.keeps === 'fetching' && (isLive || keeps === 'old')) {
       // A copy of a file that may be old is none of the files that ended last.
       if (savedCopy !== undefined && attempt.oldFiles.oldness !== undefined) {
         own.savedCopy = 'old';
@@ -312,10 +316,7 @@ export class Freshness {
     if (own.hasCopy) replica.gotCopy(own.network);
     else if (options.file !== null) replica.withoutCopy.add(own.network);
     const isLive = keeps === 'live' || keeps === 'unwitnessed';
-    if (isLive) {
-      own.savedCopy = undefined;
-      replica.fileMarks.setDoubt(own.network, 0);
-    }
+    if (isLive) endDoubt(state, own);
     attachments.setReadyAt(own, isLive ? (own.readyAt ?? clock.now()) : null);
     attachments.stampOwn(own, networkClock.increment());
     clusterGossip.announceNetwork('join', own.network, own.time);

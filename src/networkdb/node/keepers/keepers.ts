@@ -1,5 +1,11 @@
-import type { KeeperState, KeepRequest, Keyspace, NetworkEvent } from '../../../codec/index.ts';
-import { attachmentRetentionMs } from '../../config.ts';
+import type {
+  KeeperState,
+  KeepRequest,
+  Keyspace,
+  NetworkEvent,
+  Wipe,
+} from '../../../codec/index.ts';
+import { attachmentRetentionMs, deletesKeptMs } from '../../config.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachments.ts';
@@ -12,19 +18,19 @@ import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import { otherSide } from '../readiness/kept-copies.ts';
 import type { Standings } from '../readiness/standings.ts';
 import { Agenda } from './agenda.ts';
+import { EmptyStarts } from './empty-starts.ts';
 import { Freshness } from './freshness.ts';
 import { Recruiter } from './recruiter.ts';
 import type { Copy, RoleParts } from './roles.ts';
-import { beginKeeping, detach, dropCopy, leave } from './roles.ts';
+import { announce, beginKeeping, detach, dropCopy, leave } from './roles.ts';
 import { costOf, Room, sizeOf } from './room.ts';
 import { Surplus } from './surplus.ts';
 import {
-  deletesKeptMs,
   hasEntryUpTo,
   hasRecentDeletes,
   isWiped,
-  isWipedBy,
   mayWipe,
+  noteWipe,
   stayingMembers,
 } from './wipes.ts';
 import { isValidName } from '../../store/names.ts';
@@ -46,7 +52,7 @@ import { OtherFiles } from './other-files.ts';
  */
 
 type Parts = RoleParts &
-  Pick<Replication, 'bulkSync' | 'keeperWaits' | 'links' | 'router' | 'unknown'> & {
+  Pick<Replication, 'bulkSync' | 'keeperWaits' | 'links' | 'rounds' | 'router' | 'unknown'> & {
     readonly standings: Standings;
   };
 
@@ -62,6 +68,8 @@ const GROWTH_MS = 100;
 /** A keeper without any entry goes after this long. */
 const EMPTY_MS = 5_000;
 const RECHECK_MS = 60_000;
+/** A keeper that a joiner has asked for stays until that has had time to fetch the tables. */
+const GO_BETWEEN_MS = 30_000;
 /** Members that forget a network within this time have wiped it together. */
 const TOGETHER_MS = 5_000;
 
@@ -83,6 +91,7 @@ export class Keepers implements KeeperHooks {
   readonly #parts: Parts;
   readonly #agenda: Agenda;
   readonly #freshness: Freshness;
+  readonly #emptyStarts: EmptyStarts;
   readonly #surplus: Surplus;
   readonly #room: Room;
   readonly #changedKeyspaces: () => readonly Keyspace[];
@@ -106,6 +115,7 @@ export class Keepers implements KeeperHooks {
     this.otherCopies = new OtherCopies(parts);
     this.otherFiles = new OtherFiles(state);
     this.#freshness = new Freshness(parts, this.#agenda);
+    this.#emptyStarts = new EmptyStarts(state, this.#agenda);
     this.#surplus = new Surplus(parts, this.#agenda, (own) => this.#drop(own));
     this.#room = new Room(state);
     this.#changedKeyspaces = state.store.changes.reader();
@@ -126,6 +136,7 @@ export class Keepers implements KeeperHooks {
     const own = state.attachments.held(network);
     const isSpare = this.#spare.delete(network);
     if (own === undefined) {
+      this.#dropIfWiped(network);
       const kept = frozen.takeBack(network);
       if (kept === undefined)
         return { isCopyOutdated: isSpare || sizeOf(state, network).entries === 0 };
@@ -152,6 +163,7 @@ export class Keepers implements KeeperHooks {
   memberLeaves(own: OwnAttachment, forget: boolean): void {
     const { frozen, state } = this.#parts;
     const { network } = own;
+    this.#undoWipe(own);
     if (forget && !this.#keepsDeletes(own)) return this.#forget(own);
     if (sizeOf(state, network).entries === 0 || frozen.hasOldMember(network))
       return void leave(this.#parts, own, false);
@@ -188,6 +200,9 @@ export class Keepers implements KeeperHooks {
       const bytes = costOf(request);
       this.#begin(network, 'fetching', { kind: 'asked', by, isLast: request.isLast, bytes });
       if (!request.isLast) this.#room.count(network, bytes);
+      // A joiner asks because it reaches no other keeper (`readiness/go-between.ts`).
+      if (attachments.isMember(network, by) && !attachments.isReady(network, by))
+        this.#surplus.stay(network, GO_BETWEEN_MS);
     } else if (attachments.keptNetworks.has(network)) {
       if (attachments.own(network)?.hasRefusedWrites === true) return false;
       this.#surplus.stay(network);
@@ -249,28 +264,22 @@ export class Keepers implements KeeperHooks {
     if (isWipe && this.#spare.delete(network)) replica.forgetLasting(network);
   }
 
-  heardOfWipe(network: string, node: string, upTo: number): void {
-    const { frozen, state } = this.#parts;
-    const own = state.attachments.held(network);
-    if (state.attachments.joined(network) !== undefined || !isWipedBy(state, network, node, upTo))
-      return;
+  heardOfWipe(wipe: Wipe): void {
+    const { attachments, replica } = this.#parts.state;
+    const { network } = wipe;
+    const isNews = replica.wipes.note(wipe);
+    const own = attachments.held(network);
+    if (replica.wipes.upTo(network) !== wipe.upTo) return;
+    if (own !== undefined && own.keeps === undefined) return this.#memberHeardOfWipe(own);
     // A copy without entries stays for a failed holder that may return later.
-    const { failureReports } = state.replica;
-    if (state.replica.liveLasting(network) === 0 && failureReports.hasEverHeld(network)) return;
-    if (own === undefined) {
-      frozen.keeping(network)?.end();
-      return state.replica.forgetLasting(network);
-    }
-    // The wiper has joined again, and asks for a keeper of its new entries.
-    if (
-      own.origin?.kind === 'asked' &&
-      own.origin.by === node &&
-      sizeOf(state, network).entries === 0 &&
-      state.attachments.isHolder(network, node)
-    )
-      return;
+    if (replica.liveLasting(network) === 0 && replica.failureReports.hasEverHeld(network)) return;
+    if (own === undefined) return void this.#dropIfWiped(network);
+    // A member may have joined since, and asked for a keeper of its new entries.
+    const isAsked = own.origin?.kind === 'asked' && attachments.isHolder(network, own.origin.by);
+    const isEmpty = sizeOf(this.#parts.state, network).entries === 0;
+    if (!(isEmpty ? isNews && !isAsked : isWiped(this.#parts.state, network))) return;
     // The wiper may be a job that ends at once, so this node's leave carries the news on.
-    own.wipedUpTo = upTo;
+    noteWipe(this.#parts.state, own, wipe.upTo);
     this.#drop(own);
   }
 
@@ -291,9 +300,14 @@ export class Keepers implements KeeperHooks {
       return;
     }
     this.otherFiles.changed(network);
-    // A flush may be waiting for a keeper to become live.
+    if (node !== null) this.#emptyStarts.holderChanged(own, node);
+    if (this.#parts.state.replica.wipes.upTo(network) !== undefined) this.#agenda.soon(network);
+    // A flush or a join may be waiting for a keeper to become live.
     if (node !== null && attachments.isKeeper(network, node) && attachments.isReady(network, node))
-      life.after(0, () => this.#parts.confirmations.reconsider(network));
+      life.after(0, () => {
+        this.#parts.confirmations.reconsider(network);
+        this.#parts.rounds.keeperReady(network, node);
+      });
     const isLoss = node !== null && node !== localName && !attachments.isHolder(network, node);
     if (isLoss && nodes.isFailed(node)) this.#freshness.holderFailed(own, node);
     if (own.keeps === undefined && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
@@ -311,6 +325,7 @@ export class Keepers implements KeeperHooks {
   stored(network: string): void {
     const own = this.#parts.state.attachments.held(network);
     if (own?.keeps !== undefined) this.#agenda.after(network, GROWTH_MS);
+    if (own !== undefined) this.#emptyStarts.stored(own);
     if (own === undefined || own.holdsLasting === true) return;
     this.otherFiles.changed(network);
     if (!this.recruiter.isSettled(network)) this.#agenda.soon(network);
@@ -356,7 +371,8 @@ export class Keepers implements KeeperHooks {
       this.otherFiles.changed(own.network);
       if (
         own.keeps !== undefined ||
-        own.wipedUpTo !== undefined ||
+        replica.wipes.upTo(own.network) !== undefined ||
+        this.#emptyStarts.isOvertaken(own) ||
         !this.recruiter.isSettled(own.network)
       )
         this.#agenda.soon(own.network);
@@ -408,7 +424,37 @@ export class Keepers implements KeeperHooks {
     dropCopy(this.#parts, own);
   }
 
-  /** Deletes of all entries outlast a deploy, as the news of a wipe does not. So the last member keeps them instead. */
+  /** Drops the dormant or frozen entries that a wipe has ended. @returns whether it has */
+  #dropIfWiped(network: string): boolean {
+    const { frozen, state } = this.#parts;
+    if (!isWiped(state, network)) return false;
+    frozen.keeping(network)?.end();
+    state.replica.forgetLasting(network);
+    return true;
+  }
+
+  /** A joiner drops a copy from a tables file, but not one that is still arriving. */
+  #memberHeardOfWipe(own: OwnAttachment): void {
+    const { standings, state } = this.#parts;
+    const { network } = own;
+    if (own.hasBeenReady === true) return this.#agenda.soon(network);
+    if (!(own.savedCopy !== undefined || own.isSynced) || !isWiped(state, network)) return;
+    state.replica.forgetLasting(network);
+    Object.assign(own, this.#parts.holdings.atJoin(network), { hasCopy: undefined });
+    standings.of(network)?.beginAnew();
+  }
+
+  /** Entries from before a wipe live on at this member, so it was none. @returns whether that is news */
+  #undoWipe(own: OwnAttachment): boolean {
+    const { state } = this.#parts;
+    const upTo = state.replica.wipes.upTo(own.network);
+    if (upTo === undefined || own.hasBeenReady !== true) return false;
+    if (!hasEntryUpTo(state, own.network, upTo)) return false;
+    noteWipe(state, own, upTo, true);
+    return true;
+  }
+
+  /** Deletes also reach a member that is cut off, which would undo a wipe. So the last member keeps them instead. */
   #keepsDeletes(own: OwnAttachment): boolean {
     const { state } = this.#parts;
     const { network } = own;
@@ -441,8 +487,8 @@ export class Keepers implements KeeperHooks {
 
   /** Members that forget a network at the same moment each see the others stay. So they announce the wipe afterwards. */
   #finishWipe(network: string): void {
-    const { clusterGossip, state } = this.#parts;
-    const { attachments, networkClock } = state;
+    const { state } = this.#parts;
+    const { attachments } = state;
     const own = attachments.own(network);
     const leaves = this.#forgotBeside.get(network)?.map((it) => attachments.peer(it, network));
     if (own?.forgets !== true || leaves?.every((it) => it?.forgets === true) !== true) return;
@@ -452,9 +498,8 @@ export class Keepers implements KeeperHooks {
       leaves.some((it) => (it?.wipedUpTo ?? 0) >= (it?.endedUpTo ?? 1))
     )
       return;
-    own.wipedUpTo = Math.max(own.endedUpTo ?? 0, ...leaves.map((it) => it?.endedUpTo ?? 0));
-    attachments.stampOwn(own, networkClock.increment());
-    clusterGossip.announceNetwork('leave', network, own.time);
+    noteWipe(state, own, Math.max(own.endedUpTo ?? 0, ...leaves.map((it) => it?.endedUpTo ?? 0)));
+    announce(this.#parts, own);
   }
 
   /** Makes this node a keeper of dormant or frozen entries, unless a holder of 2.0 forbids that. */
@@ -469,10 +514,7 @@ export class Keepers implements KeeperHooks {
       return;
     }
     if (keeping?.awaitsRest() === true) return;
-    if (isWiped(state, network)) {
-      keeping?.end();
-      return replica.forgetLasting(network);
-    }
+    if (replica.liveLasting(network) > 0 && this.#dropIfWiped(network)) return;
     frozen.takeBack(network);
     const isWhole = keeping?.isWhole ?? !replica.withoutCopy.has(network);
     const isOfFile =
@@ -484,27 +526,20 @@ export class Keepers implements KeeperHooks {
   }
 
   #review(network: string): void {
-    const { clusterGossip, frozen, state } = this.#parts;
-    const { attachments, networkClock } = state;
+    const { frozen, standings, state } = this.#parts;
+    const { attachments } = state;
     if (!this.#mayAct) return this.#agenda.after(network, EMPTY_MS);
     const own = attachments.held(network);
     if (own === undefined) {
       this.#finishWipe(network);
       return this.#wake(network, false);
     }
-    if (own.keeps === undefined) {
-      // Entries from before this node's wipe live on, so it was none.
-      if (
-        own.wipedUpTo !== undefined &&
-        own.readyAt !== null &&
-        hasEntryUpTo(state, network, own.wipedUpTo)
-      ) {
-        own.wipedUpTo = undefined;
-        attachments.stampOwn(own, networkClock.increment());
-        clusterGossip.announceNetwork('join', network, own.time);
-      }
-      return this.recruiter.review(own);
-    }
+    const isUndone = own.keeps === undefined && this.#undoWipe(own);
+    const start = this.#emptyStarts.review(own);
+    if (start === 'doubt' && own.keeps === undefined) standings.of(network)?.shareDoubt();
+    else if (start === 'doubt') this.#freshness.wasAway(own, 'failed');
+    else if (start === 'news' || isUndone) announce(this.#parts, own);
+    if (own.keeps === undefined) return this.recruiter.review(own);
     if (frozen.hasOldMember(network)) {
       this.#room.count(network, 0);
       if (sizeOf(state, network).entries === 0) dropCopy(this.#parts, own);
@@ -541,9 +576,7 @@ export class Keepers implements KeeperHooks {
     const emptied = this.#emptied.of(network);
     if (replica.liveLasting(network) > 0) {
       emptied.since = null;
-      // The keeper that has sent the copy may not have heard of a wipe.
-      const mayBeWiped = origin?.kind === 'asked' && attachments.memberCount(network) === 0;
-      return mayBeWiped && isWiped(state, network);
+      return isWiped(state, network);
     }
     const hasDeletes = sizeOf(state, network).entries > 0;
     const hasNews = hasDeletes || (own.wipedUpTo !== undefined && own.keeps === 'live');
@@ -557,7 +590,7 @@ export class Keepers implements KeeperHooks {
     const hasRoom = 2 * attachments.keptNetworks.size <= options.limits.maxNetworksPerNode;
     if (
       leftMs <= 0 &&
-      leftMs > -deletesKeptMs(state) &&
+      leftMs > -deletesKeptMs(options) &&
       hasRoom &&
       hasRecentDeletes(state, network)
     ) {

@@ -6,6 +6,7 @@ import { chooseTimeUnit, lastingChecksum } from '../../replication/index.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import type { Holdings } from '../readiness/holdings.ts';
 import { savesForOthers } from './surplus.ts';
+import { noteWipe } from './wipes.ts';
 
 /*
  * The changes of this node's role on a network. A change between member and keeper is a leave and a join, of which only
@@ -57,7 +58,6 @@ export function beginKeeping(
     time,
     joinTime: time,
     endedUpTo: tableClock.increment(),
-    wipedUpTo: attachments.own(network)?.wipedUpTo,
     isLeaving: false,
     expiresAt: 0,
     isSynced: true,
@@ -76,6 +76,12 @@ export function beginKeeping(
     keptChecksum: isSaved ? lastingChecksum(state, network) : undefined,
   });
   return own;
+}
+
+/** Tells the cluster that this node's attachment has changed. */
+export function announce({ clusterGossip, state }: RoleParts, own: OwnAttachment): void {
+  state.attachments.stampOwn(own, state.networkClock.increment());
+  clusterGossip.announceNetwork(own.isLeaving ? 'leave' : 'join', own.network, own.time);
 }
 
 /** Ends this node's time as a keeper, and drops its copy. */
@@ -120,7 +126,7 @@ export function leave(
   own.file = own.holdsLasting ? replica.file : undefined;
   own.isHandingOver = departures.isHandingOver(network);
   detach(parts, own, isFrozen || isSpare || isSaved);
-  if (wipes && hasEntries) own.wipedUpTo = own.endedUpTo;
+  if (wipes && hasEntries) noteWipe(state, own, own.endedUpTo as number);
   clusterGossip.announceNetwork('leave', network, own.time, { keptChecksum });
   return isSpare;
 }

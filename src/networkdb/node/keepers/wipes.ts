@@ -1,16 +1,18 @@
+import { deletesKeptMs } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherMembers } from '../../replica/peers/sharing.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import { LAST_POSITION } from '../../store/entry-pages.ts';
-import type { OwnerGroup } from '../../store/entry.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
+import { dateOfTime, isInMicroseconds } from '../../store/table-clock.ts';
 
 /*
- * The last member's leave with `forget` is a wipe. Keepers would bring the network back, so that leave says up to which
- * time it has wiped, and each keeper drops a copy that is not newer. The leave is remembered for half an hour, for
- * keepers that return from a file. If the node joins again, its join carries the time on.
+ * The last member's leave with `forget` is a wipe. Keepers and tables files would bring the network back, so that leave
+ * says up to which time it has wiped, every node remembers that (`replica/known-wipes.ts`), and each drops a copy that is
+ * not newer. A member that has been ready keeps its entries. The wiper was not the last then, and that member undoes the wipe.
  */
 
 type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'store'>;
@@ -36,32 +38,42 @@ export function stayingMembers(state: Context, network: string): string[] {
   return otherMembers(state, network).filter((it) => isCurrent(state, it));
 }
 
-/** Whether this node's copy of a network is one that a wipe has ended. The wiper may have begun a new one since. */
-export function isWipedBy(state: Context, network: string, wiper: string, upTo: number): boolean {
-  const { attachments } = state;
-  if (stayingMembers(state, network).some((it) => it !== wiper && attachments.isReady(network, it)))
-    return false;
-  const groups = groupsOf(state, network);
-  if (groups.some((it) => it.owner !== wiper && hasEntryAfter(it, upTo))) return false;
-  return groups.length === 0 || hasEntryUpTo(state, network, upTo);
+/** Notes a wipe that this node has made or undone, for the next announcement of its attachment. */
+export function noteWipe(
+  { replica }: Context,
+  own: OwnAttachment,
+  upTo: number,
+  isUndone = false,
+): void {
+  replica.wipes.note({ network: own.network, upTo, isUndone });
+  own.wipedUpTo = upTo;
+  own.isWipeUndone = isUndone;
 }
 
-/** Whether a wipe that this node has heard of has ended its copy. */
+/** Whether a wipe has ended this node's copy of a network. Members may have begun a new one since. */
 export function isWiped(state: Context, network: string): boolean {
   const { attachments, localName, replica } = state;
-  if (replica.liveLasting(network) === 0) return false;
-  return [localName, ...attachments.peers()].some((node) => {
-    const { wipedUpTo } =
-      (node === localName ? attachments.own(network) : attachments.peer(node, network)) ?? {};
-    return wipedUpTo !== undefined && isWipedBy(state, network, node, wipedUpTo);
+  const upTo = replica.wipes.upTo(network);
+  if (upTo === undefined || !hasEntryUpTo(state, network, upTo)) return false;
+  const isUnaware = (member: string): boolean =>
+    attachments.isReady(network, member) && attachments.peer(member, network)?.wipedUpTo !== upTo;
+  if (stayingMembers(state, network).some(isUnaware)) return false;
+  // A member still has what it has written since its join.
+  const isWithWriter = ({ owner, time }: StoredEntry): boolean =>
+    owner !== localName &&
+    attachments.isMember(network, owner) &&
+    time > (attachments.peer(owner, network)?.endedUpTo ?? Infinity);
+  return groupsOf(state, network).every((group) => {
+    const newer = firstAfter(group, upTo);
+    return newer === undefined || isWithWriter(newer);
   });
 }
 
 /** Whether this node has a lasting entry that is as old as a wipe. */
-export function hasEntryUpTo(state: Uses<'store'>, network: string, time: number): boolean {
-  return groupsOf(state, network).some(({ entries }) => {
-    const [oldest] = entries;
-    return oldest !== undefined && oldest.time <= time;
+export function hasEntryUpTo(state: Uses<'store'>, network: string, upTo: number): boolean {
+  return groupsOf(state, network).some(({ entries: [oldest] }) => {
+    if (oldest === undefined) return false;
+    return oldest.time <= (isInMicroseconds(oldest.time) ? upTo : dateOfTime(upTo));
   });
 }
 
@@ -73,20 +85,21 @@ export function hasRecentDeletes(
   state: Uses<'clock' | 'options' | 'store' | 'tableClock'>,
   network: string,
 ): boolean {
-  const since = state.tableClock.timeOf(startOfClocks(state.clock) - deletesKeptMs(state));
-  return groupsOf(state, network).some((it) => hasEntryAfter(it, since));
+  const since = state.tableClock.timeOf(startOfClocks(state.clock) - deletesKeptMs(state.options));
+  return groupsOf(state, network).some((it) => firstAfter(it, since) !== undefined);
 }
 
-/** A day by default. */
-export function deletesKeptMs({ options }: Uses<'options'>): number {
-  return 48 * options.reapEntryMs;
-}
-
-function hasEntryAfter({ entries }: OwnerGroup, time: number): boolean {
-  return (
-    entries.entriesOf({ after: { ...LAST_POSITION, time }, upTo: LAST_POSITION }).next().done ===
-    false
-  );
+/** Beside a member of 2.0, a later entry may count milliseconds, and so have a smaller time. */
+function firstAfter({ entries }: OwnerGroup, time: number): StoredEntry | undefined {
+  const after = (it: number): StoredEntry | undefined => {
+    const [first] = entries.entriesOf({
+      after: { ...LAST_POSITION, time: it },
+      upTo: LAST_POSITION,
+    });
+    return first;
+  };
+  const first = after(dateOfTime(time));
+  return first !== undefined && isInMicroseconds(first.time) ? after(time) : first;
 }
 
 function groupsOf({ store }: Uses<'store'>, network: string): OwnerGroup[] {

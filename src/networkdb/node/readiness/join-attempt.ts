@@ -18,7 +18,13 @@ import type { StandingParts } from './standing-parts.ts';
 import { readySourcesOf, sourcesOf } from './standing-parts.ts';
 import type { Need } from './table-fetch.ts';
 import { TableFetch } from './table-fetch.ts';
-import { doubtOfKeepers, hasReadyMember, holdersBeyond, isSmallerSide } from './kept-copies.ts';
+import {
+  CUT_OFF_KEEPER,
+  doubtOfKeepers,
+  hasReadyMember,
+  holdersBeyond,
+  isSmallerSide,
+} from './kept-copies.ts';
 
 /*
  * A node with a copy of the tables is ready, unless it got that on the smaller side of a partition (`smaller-side.ts`).
@@ -30,7 +36,8 @@ import { doubtOfKeepers, hasReadyMember, holdersBeyond, isSmallerSide } from './
 /** What lasts from a node's join of a network to its leave. */
 export interface Join {
   readonly own: OwnAttachment;
-  readonly copy: LocalCopy;
+  /** Only a wipe replaces it. */
+  copy: LocalCopy;
   /** Whether the call of `joinNetwork()` has said that the network exists. */
   readonly isCalledExisting: boolean;
   /** See `Network.lacksTables`. */
@@ -65,9 +72,9 @@ export class JoinAttempt {
     this.#join = join;
     this.#own = join.own;
     this.since = clock.now();
-    this.tables = new TableFetch(parts, join.own, join.copy, need);
-    this.waited = new WaitedTime(membership.readiness);
     this.#oldFiles = new OldFiles(parts.state, join.own);
+    this.tables = new TableFetch(parts, join.own, join.copy, this.#oldFiles, need);
+    this.waited = new WaitedTime(membership.readiness);
     this.#smallerSide = new SmallerSide(parts.state, join.own.network);
   }
 
@@ -105,6 +112,9 @@ export class JoinAttempt {
     }
     const doubt =
       (obstacle?.cause === 'seeds' ? obstacle.doubt : undefined) ?? this.#doubtOfStart();
+    // A keeper cannot have been cut off from a holder whose port is closed.
+    if (doubt === CUT_OFF_KEEPER && this.#parts.silentHolders.areBeingChecked(this.#own.network))
+      return { isReady: false };
     if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
     if (this.#oldness === undefined) return { isReady: true, doubt };
     const ofFile = OLD_FILE[this.#oldness];

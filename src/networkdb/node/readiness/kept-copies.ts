@@ -72,6 +72,9 @@ export function isSmallerSide(state: Context): boolean {
   );
 }
 
+export const CUT_OFF_KEEPER =
+  'its copy is from a keeper that may have been cut off or stalled when another holder failed, which may have had newer entries';
+
 /** What remains open if a member becomes ready with a copy for which only keepers vouch (`keepers/freshness.ts`). */
 export function doubtOfKeepers(
   state: Context,
@@ -86,6 +89,5 @@ export function doubtOfKeepers(
     live.length === 0
       ? own.isUnwitnessed === true
       : live.every((it) => attachments.peer(it, network)?.keeps === 'unwitnessed');
-  if (!isUnwitnessed && holdersBeyond(state, network).length === 0) return undefined;
-  return 'its copy is from a keeper that may have been cut off or stalled when another holder failed, which may have had newer entries';
+  return isUnwitnessed || holdersBeyond(state, network).length > 0 ? CUT_OFF_KEEPER : undefined;
 }

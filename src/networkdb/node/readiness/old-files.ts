@@ -3,15 +3,20 @@ import type { Uses } from '../../replica/context.ts';
 import type { Attachment, OwnAttachment } from '../../replica/peers/attachments.ts';
 import { runsRelease3 } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
+import { dateOfTime } from '../../store/table-clock.ts';
 
 /*
  * A network must not start silently from tables files that may lack another file's later writes. Each holder says in
  * its attachment what its file's mark was (`replica/file-marks.ts`), so a member without a file shares the doubt of the
  * one that it has copied. The doubt ends when the files that ended last are here: one that ended alone, or two that
  * each ended beside at most one other, and so on.
+ *
+ * A ready holder ends it too, unless its copy has begun empty after the files' entries were written. It then knows
+ * nothing of the other files. So each copy says when it was empty, and passes that date on to those that are made of it.
  */
 
-type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica'>;
+type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'store'>;
 
 /** `surely`: the files' members stopped while others went on. `maybe`: one of them crashed beside others. */
 export type Oldness = 'surely' | 'maybe';
@@ -24,11 +29,27 @@ export const OLD_FILE: Readonly<Record<Oldness, string>> = {
     'its copy is from the tables file of a member that ended while others had files too, so it may lack their later writes and deletes',
 };
 
+/** Whether this node has a lasting entry from before a date. */
+export function hasEntryBefore({ store }: Uses<'store'>, network: string, date?: number): boolean {
+  if (date === undefined) return false;
+  return keyspacesFor(network, 'network')
+    .flatMap((it) => store.groupsOf(it))
+    .some(({ entries: [oldest] }) => oldest !== undefined && dateOfTime(oldest.time) < date);
+}
+
+/** Call this when a copy is about to be ready. */
+export function endDoubt(state: Uses<'replica' | 'store'>, own: OwnAttachment): void {
+  own.savedCopy = undefined;
+  state.replica.fileMarks.setDoubt(own.network, 0);
+  if (hasEntryBefore(state, own.network, own.emptyAt)) own.emptyAt = undefined;
+}
+
 /** The tables files that one wait to become ready has met. */
 export class OldFiles {
   readonly #state: Context;
   readonly #own: OwnAttachment;
   #met: Oldness | 'last' | undefined;
+  #hasMetMark = false;
 
   constructor(state: Context, own: OwnAttachment) {
     this.#state = state;
@@ -40,10 +61,26 @@ export class OldFiles {
     return this.#own.hasBeenReady === true || this.#met === 'last' ? undefined : this.#met;
   }
 
+  /** Whether the tables of a holder that is ready make this node ready. */
+  trusts(holder: string): boolean {
+    const { hasBeenReady, network } = this.#own;
+    if (!this.#hasMetMark || hasBeenReady === true) return true;
+    const { emptyAt } = this.#state.attachments.peer(holder, network) ?? {};
+    return !hasEntryBefore(this.#state, network, emptyAt);
+  }
+
+  /** Call this when such a holder has sent them. */
+  copied(holder: string): void {
+    const own = this.#own;
+    const { emptyAt } = this.#state.attachments.peer(holder, own.network) ?? {};
+    own.emptyAt = emptyAt && own.emptyAt && Math.min(emptyAt, own.emptyAt);
+  }
+
   /** Call this whenever the holders may have changed. */
   noteHolders(): void {
     if (this.#met === 'last') return;
     const marks = this.#marks();
+    this.#hasMetMark ||= marks.some((it) => it !== 0);
     const counts = marks.filter((it) => it !== 'old').sort((a, b) => a - b);
     if (counts.some((others, met) => others <= met)) this.#met = 'last';
     else if (counts.length > 0) this.#met = 'maybe';

@@ -3,6 +3,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { BulkSync } from '../../replication/index.ts';
+import type { GoBetweens } from './go-between.ts';
 import type { SilentHolders } from './silent-holders.ts';
 
 export type StandingContext = Uses<
@@ -37,6 +38,7 @@ export interface StandingParts {
   syncAgain(network: string): void;
   /** Exchanges attachments with a member. */
   ask(member: string): void;
+  readonly goBetweens: GoBetweens;
   readonly silentHolders: SilentHolders;
   /** The doubts about the seeds that this node has set aside because its tables file had a copy. */
   readonly givenUp: Set<string>;

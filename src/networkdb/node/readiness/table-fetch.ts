@@ -6,6 +6,7 @@ import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { JoinResult } from '../../replication/index.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { TablesEvidence } from './obstacles.ts';
+import type { OldFiles } from './old-files.ts';
 import type { StandingParts } from './standing-parts.ts';
 import { readySourcesOf, sourcesOf } from './standing-parts.ts';
 
@@ -29,10 +30,13 @@ export class TableFetch {
   readonly #parts: StandingParts;
   readonly #own: OwnAttachment;
   readonly #copy: LocalCopy;
+  readonly #oldFiles: OldFiles;
   #need: Need;
   #request: Request = { name: 'idle' };
   /** The members that this node has asked for their tables, whether or not they sent them. */
   readonly #asked = new Set<string>();
+  /** Those whose latest request has failed. */
+  readonly #unreached = new Set<string>();
   /** The silent holders that this node has waited for, with their addresses. */
   readonly #awaitedHolders = new Map<string, Address>();
   /** Whether a hand-over may have given entries to a member since this node asked it. */
@@ -40,10 +44,17 @@ export class TableFetch {
   /** Whether a member has had the tables since this node last asked all nodes. It may have passed them on since. */
   #hasSeenHolder = false;
 
-  constructor(parts: StandingParts, own: OwnAttachment, copy: LocalCopy, need: Need) {
+  constructor(
+    parts: StandingParts,
+    own: OwnAttachment,
+    copy: LocalCopy,
+    oldFiles: OldFiles,
+    need: Need,
+  ) {
     this.#parts = parts;
     this.#own = own;
     this.#copy = copy;
+    this.#oldFiles = oldFiles;
     this.#need = need;
     this.noteHolders();
   }
@@ -72,7 +83,9 @@ export class TableFetch {
 
   /** The members whose tables would make this one ready. */
   readyMembers(): readonly string[] {
-    const ready = readySourcesOf(this.#parts.state, this.#own.network);
+    const ready = readySourcesOf(this.#parts.state, this.#own.network).filter((it) =>
+      this.#oldFiles.trusts(it),
+    );
     const need = this.#need;
     return need.name === 'olderMember' && ready.includes(need.member) ? [need.member] : ready;
   }
@@ -80,6 +93,7 @@ export class TableFetch {
   /** Records the result of a sync with all members. */
   synced({ asked, readySources, silent }: JoinResult): void {
     for (const member of asked) this.#asked.add(member);
+    for (const member of silent) this.#unreached.add(member);
     for (const member of asked) if (!silent.includes(member)) this.#gotTables(member);
     for (const member of readySources) this.#gotReadyTables(member);
   }
@@ -124,13 +138,16 @@ export class TableFetch {
     const { bulkSync, state } = this.#parts;
     const { network } = this.#own;
     if (this.#request.name !== 'idle' || this.#parts.isSyncing(network)) return;
-    const [member] = sample(state.random, sources, 1) as [string];
+    const others = sources.filter((it) => !this.#unreached.has(it));
+    const [member] = sample(state.random, others.length > 0 ? others : sources, 1) as [string];
     const wasReady = state.attachments.isReady(network, member);
     this.#request = { name: 'running', member };
     bulkSync.request(member, [network], 'all', (error) => {
       const hasSent = error === null && state.attachments.isHolder(network, member);
       this.#request = { name: hasSent ? 'idle' : 'backedOff' };
       this.#asked.add(member);
+      if (error === null) this.#unreached.delete(member);
+      else this.#unreached.add(member);
       if (hasSent) this.#own.hasMetPeers = true;
       if (hasSent) this.#gotTables(member);
       // Check again that the member is ready. Its answer includes its attachment, which may show that it is still
@@ -144,6 +161,7 @@ export class TableFetch {
   /** Call once a second. */
   retry(): void {
     if (this.#request.name === 'backedOff') this.#request = { name: 'idle' };
+    if (!this.hasReadyTables) this.#parts.goBetweens.review(this.#own, this.readyMembers());
     // This node may have missed the end of the hand-over, or its sender this node's join.
     const sender = this.#handOverSender();
     if (sender !== undefined && sender !== this.#parts.state.localName) this.#parts.ask(sender);
@@ -176,6 +194,9 @@ export class TableFetch {
   }
 
   #gotReadyTables(member: string): void {
+    this.#oldFiles.noteHolders();
+    if (!this.#oldFiles.trusts(member)) return;
+    this.#oldFiles.copied(member);
     const need = this.#need;
     const awaitsAnother =
       need.name === 'olderMember' &&

@@ -2,10 +2,10 @@ import { StateError, Ticker } from '../../../runtime/index.ts';
 import type { GoBridge } from '../../go/index.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
-import { isNameHeld } from '../../replica/peers/membership.ts';
 import { keyspacesOf } from '../../store/keyspaces.ts';
 import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
+import { warnOfMissed } from './missed-members.ts';
 import { otherHolders, sharedNetworks } from '../../replica/peers/sharing.ts';
 
 /*
@@ -128,6 +128,10 @@ export class SyncRounds {
     );
   }
 
+  keeperReady(network: string, keeper: string): void {
+    this.#exchanges.get(network)?.keeperReady(keeper);
+  }
+
   /** Whether an initial or catch-up sync runs, or is due. */
   isSyncing(network: string): boolean {
     const hasOthers = this.#parts.state.attachments.holderCount(network) > 1;
@@ -142,14 +146,14 @@ export class SyncRounds {
    * node has left the network
    */
   #noteMissed(network: string, unreached: readonly string[]): readonly string[] {
-    const { attachments, nodes, warn } = this.#parts.state;
+    const { attachments, nodes } = this.#parts.state;
     const own = attachments.held(network);
     // Ignore members that have left. Each has handed its entries over, or warned of their loss.
     const missed = unreached.filter(
       (name) => nodes.isFailed(name) || attachments.isHolder(network, name),
     );
     if (own === undefined || missed.length === 0) return [];
-    if (!isNameHeld(this.#parts.state.membership)) warn.joinedWithoutTables(network, missed);
+    warnOfMissed(this.#parts.state, network, missed);
     const hasOthers = attachments.holderCount(network) > 1;
     if (hasOthers && !own.hasMetPeers) this.#catchUp(network, ASK_AGAIN_MS);
     return missed;

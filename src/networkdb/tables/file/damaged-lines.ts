@@ -20,7 +20,7 @@ const CHECKED_TEXT = /[\da-f]{7} \[|\["|",(?:"|\d+[,\]]|true\]|false\])|"\]$|^#l
 const SHORTEST_LINE = 16;
 const JOINED_TO_NEXT = /[*J\ufffd](?:#\w+ )?[\da-f]{8} \[/;
 const JOINED_TO_FORMER = /\][*J\ufffd](?:[\da-f#n]|$)/;
-const NEVER_STRUCK = /^##(?:(?:ld|orgot) [\da-f]{8} \[|uster ")/;
+const NEVER_STRUCK = /^##(?:(?:ld|orgot|iped) [\da-f]{8} \[|uster ")/;
 /** Where the list of an entry begins, behind its checksum. */
 const LIST_START = 9;
 

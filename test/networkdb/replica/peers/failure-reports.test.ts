@@ -37,7 +37,10 @@ function create(): { reports: FailureReports; countdown: ReaperClock } {
 
 function read(runs: readonly Uint8Array[]): FailedMemberEntry[] {
   const failed: FailedMemberEntry[] = [];
-  assert.deepEqual([...readPushPull(joinNetworkPushPull(SENDER, runs), { failed, stops: [] })], []);
+  assert.deepEqual(
+    [...readPushPull(joinNetworkPushPull(SENDER, runs), { failed, stops: [], wipes: [] })],
+    [],
+  );
   return failed;
 }
 

@@ -32,6 +32,7 @@ const FILE = Buffer.from(
     entryOf('j', 'on', 2),
     `#forgot ${lineWith('gone')}`,
     `#old ${lineWith('n', true)}`,
+    `#wiped ${lineWith('w', 7, false)}`,
     `#seen ${lineWith('n', 't', 5, [1, 20])}`,
     entryOf('k', 'on'),
   ].join(''),
@@ -42,6 +43,7 @@ function read(bytes: Uint8Array) {
   const reader = new LogReader('prod');
   const facts: string[] = [];
   reader.onForgotten = (network) => facts.push(`forgot ${network}`);
+  reader.onWipe = (wipe) => facts.push(JSON.stringify(wipe));
   for (const line of fileText(bytes, true).split('\n'))
     facts.push(JSON.stringify(reader.read(line) ?? ''));
   const vectors = reader.vectors(0);

@@ -1,0 +1,66 @@
+import type { Uses } from '../../replica/context.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
+import { hasEntryBefore, OldFiles } from '../readiness/old-files.ts';
+import type { Agenda } from './agenda.ts';
+
+/*
+ * A network may start empty while the hosts with its tables files are down. Their entries merge when they return. If
+ * those files are old (`readiness/old-files.ts`), the holders that get the entries share that doubt: a member is
+ * joining again, and a keeper is old.
+ */
+
+type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'store'>;
+
+/** Watches the ready copies that have begun empty for entries from before that. */
+export class EmptyStarts {
+  readonly #state: Context;
+  readonly #agenda: Agenda;
+  /** The copies beside a holder that has started from a file. */
+  readonly #besideFile = new WeakSet<OwnAttachment>();
+
+  constructor(state: Context, agenda: Agenda) {
+    this.#state = state;
+    this.#agenda = agenda;
+  }
+
+  holderChanged(own: OwnAttachment, holder: string): void {
+    if (this.#state.attachments.peer(holder, own.network)?.savedCopy === undefined) return;
+    this.#besideFile.add(own);
+    this.stored(own);
+  }
+
+  /** Call this when a live lasting entry has been stored. */
+  stored(own: OwnAttachment): void {
+    if (own.emptyAt !== undefined && this.#besideFile.has(own)) this.#agenda.soon(own.network);
+  }
+
+  /** Whether a ready copy has entries from before its start. */
+  isOvertaken({ emptyAt, network, readyAt }: OwnAttachment): boolean {
+    return readyAt !== null && hasEntryBefore(this.#state, network, emptyAt);
+  }
+
+  /** @returns `doubt` if the copy must no longer be ready, and `news` if its attachment has changed */
+  review(own: OwnAttachment): 'doubt' | 'news' | null {
+    const { attachments, replica } = this.#state;
+    const { network } = own;
+    if (!this.isOvertaken(own)) {
+      if (!this.#besideFile.has(own)) return null;
+      const hasFile = (it: string): boolean =>
+        attachments.peer(it, network)?.savedCopy !== undefined;
+      if (!otherHolders(this.#state, network).some(hasFile)) this.#besideFile.delete(own);
+      return null;
+    }
+    const files = new OldFiles(this.#state, { ...own, hasBeenReady: undefined });
+    files.noteHolders();
+    const isVouchedFor = otherHolders(this.#state, network).some(
+      (it) => attachments.isReady(network, it) && files.trusts(it),
+    );
+    own.emptyAt = undefined;
+    if (files.oldness === undefined || isVouchedFor) return 'news';
+    own.hasBeenReady = undefined;
+    own.savedCopy = 'old';
+    replica.fileMarks.setDoubt(network, 'old');
+    return 'doubt';
+  }
+}

@@ -1,0 +1,29 @@
+import type { Uses } from '../../replica/context.ts';
+import { isNameHeld } from '../../replica/peers/membership.ts';
+
+type Context = Uses<'attachments' | 'life' | 'membership' | 'nodes' | 'warn'>;
+
+const PORT_CHECK_MS = 2_000;
+
+/**
+ * Warns that some holders have not sent a joiner their tables. One that was a live keeper until its join
+ * lacks only the owned entries of members that still run.
+ */
+export function warnOfMissed(state: Context, network: string, missed: readonly string[]): void {
+  const { attachments, life, membership, nodes, warn } = state;
+  const own = attachments.held(network);
+  if (own === undefined || missed.length === 0 || isNameHeld(membership)) return;
+  const wasLiveKeeper = own.isUnwitnessed !== undefined;
+  if (!wasLiveKeeper) return warn.joinedWithoutTables(network, missed);
+  const records = missed.flatMap(
+    (it) => (attachments.isMember(network, it) && nodes.get(it)) || [],
+  );
+  const running: string[] = [];
+  let left = records.length;
+  for (const record of records)
+    membership.readiness.checkPort(record, PORT_CHECK_MS, (isClosed) => {
+      if (!isClosed && attachments.isMember(network, record.name)) running.push(record.name);
+      if ((left -= 1) > 0 || running.length === 0 || own.isLeaving || life.isClosed) return;
+      warn.joinedWithoutTables(network, running.sort());
+    });
+}

@@ -1,0 +1,85 @@
+// A network starts empty while its files are down, and an old one returns first.
+import assert from 'node:assert/strict';
+
+import type { Network } from '../../../../src/index.ts';
+import type { World } from '../../../../src/simulator/index.ts';
+import { slow } from '../../../support/slow.ts';
+import type { Fleet } from './fleet.ts';
+import { withFleet } from './fleet.ts';
+import { policies } from './tenant.ts';
+
+/** The keeper stops, the member replaces the secret, and the power fails. The last host then starts the network. */
+async function startEmpty(world: World, hosts: Fleet, held: Network): Promise<Network> {
+  const [member, keeper, third, fourth] = hosts;
+  for (const it of [third, fourth, keeper]) await it.stop();
+  await world.sleep(1_000);
+  policies(held).set('secret', 'second');
+  await held.flush();
+  member.crash();
+  await third.start();
+  assert.equal(await third.secret(), undefined);
+  return third.join();
+}
+
+// @shows flush-13
+slow('an old file and a member that started empty both wait for the newer file', async () => {
+  await withFleet(4, async (world, hosts, held) => {
+    const [member, keeper, third, fourth] = hosts;
+    const started = await startEmpty(world, hosts, held);
+    await fourth.start();
+    const copied = await fourth.join();
+    await keeper.start();
+    const secret = keeper.secret();
+    await world.sleep(60_000);
+    const standings = [keeper.db.network('tenant'), started, copied].map((it) => it?.standing);
+    assert.deepEqual(standings, ['joining', 'joining', 'joining']);
+    await member.start();
+    const secrets = await Promise.all([secret, third.secret(), fourth.secret()]);
+    assert.deepEqual(secrets, ['second', 'second', 'second']);
+    assert.ok(!hosts.some((it) => it.warnings.includes('WARN_READY_ALONE')));
+  });
+});
+
+for (const joins of [true, false])
+  slow(`they warn if that file does not return (${joins ? 'a member' : 'a keeper'})`, async () => {
+    await withFleet(4, async (world, hosts, held) => {
+      const [, keeper, third] = hosts;
+      const started = await startEmpty(world, hosts, held);
+      await keeper.start();
+      if (joins) await keeper.join();
+      await world.sleep(130_000);
+      assert.deepEqual([started.standing, policies(started).get('secret')], ['ready', 'first']);
+      assert.ok([third, keeper].some((it) => it.warnings.includes('WARN_READY_ALONE')));
+    });
+  });
+
+slow('the keepers of a network that started empty do not vouch for an old file', async () => {
+  await withFleet(4, async (world, hosts, held) => {
+    const [member, keeper, third, fourth] = hosts;
+    const started = await startEmpty(world, hosts, held);
+    await fourth.start();
+    policies(started).set('plan', 'free');
+    await started.flush();
+    started.leave();
+    await keeper.start();
+    await world.sleep(60_000);
+    await keeper.stop();
+    const secret = third.secret();
+    await world.sleep(30_000);
+    await member.start();
+    assert.equal(await secret, 'second');
+  });
+});
+
+slow('a member that has the later writes ends the doubt, after any deploy', async () => {
+  await withFleet(4, async (world, [member, keeper, third, fourth], held) => {
+    for (const it of [fourth, keeper]) await it.stop();
+    policies(held).set('secret', 'second');
+    await third.join();
+    await member.stop();
+    await keeper.start();
+    const since = world.now;
+    assert.deepEqual([await keeper.secret(), keeper.warnings, third.warnings], ['second', [], []]);
+    assert.ok(world.now - since < 1_000);
+  });
+});

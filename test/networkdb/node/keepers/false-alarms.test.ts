@@ -1,0 +1,24 @@
+// A joiner that has every flushed write raises no warning.
+import assert from 'node:assert/strict';
+
+import { slow } from '../../../support/slow.ts';
+import { withFleet } from './fleet.ts';
+
+for (const count of [2, 3])
+  slow(`the keeper of a killed writer joins without a warning, among ${count} hosts`, async () => {
+    await withFleet(count, async (world, [writer, keeper]) => {
+      writer.crash();
+      assert.equal(await keeper.secret(), 'first');
+      await world.sleep(3_000);
+      assert.deepEqual(keeper.warnings, []);
+    });
+  });
+
+slow('a keeper that joins beside a member which it cannot reach does warn', async () => {
+  await withFleet(3, async (world, [member, keeper]) => {
+    world.cut(member.address, keeper.address, 'both', 'streams');
+    await keeper.db.joinNetwork('tenant', { waitForSync: false });
+    await world.sleep(15_000);
+    assert.ok(keeper.warnings.includes('WARN_SYNC_INCOMPLETE'));
+  });
+});
