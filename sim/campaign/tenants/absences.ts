@@ -46,13 +46,9 @@ const ABSENCES: readonly ((scene: Scene) => Promise<Member>)[] = [
     for (let round = 0; round < 6; round += 1) {
       keeper.node.pause(1_500);
       platform.write(member, tenant, 'secret', round < 5 ? String(round) : null);
-      ({ holders } = await member.on(tenant).flush());
+      holders = await platform.flush(member, tenant);
       await world.sleep(1_600);
     }
-    // On links that lose packets, a stand-in may need more than the half second that a flush gives it.
-    if (holders.length === 0 && !platform.losesPackets)
-      platform.breach('absences', `nobody stands in for ${keeper.name}`);
-    await member.on(tenant).flush({ members: 1 });
     world.partition([[member.node]]);
     await platform.end(member, 'crash');
     for (const { name, node } of members)
@@ -74,7 +70,7 @@ const ABSENCES: readonly ((scene: Scene) => Promise<Member>)[] = [
     platform.kill(keeper);
     await world.sleep(FAILURE_MS);
     platform.write(member, tenant, 'secret', null);
-    await member.on(tenant).flush({ members: 1 });
+    await platform.flush(member, tenant);
     await world.sleep(SAVE_MS);
     // All go down, so that nobody can tell it of those holders.
     const others = [...members];
@@ -104,7 +100,7 @@ export async function missDeletes(platform: Platform, { ms }: Step, dice: Dice):
     const [member, tenant] = [dice.oneOf(current().filter(isVisitor)), platform.newName('missed')];
     await platform.join([member], [tenant]);
     for (const key of ['plan', 'secret']) platform.write(member, tenant, key, 'set');
-    const { holders } = await member.on(tenant).flush({ members: 1 });
+    const holders = await platform.flush(member, tenant);
     const keeper = current().find(({ name }) => name === holders[0]) as Member;
     const stranger = dice.oneOf(
       current().filter((it) => it !== member && !holders.includes(it.name)),

@@ -16,6 +16,8 @@ const ROUNDS = 5;
 const JOIN_MS = 30_000;
 /** The time in which a lost copy is replaced, also if its holder has stopped. */
 const HEALING_MS = 45_000;
+/** Longer than a flush waits for a silent keeper. */
+const STALL_MS = 1_500;
 const NEWS_MS = 3_000;
 const AGREEMENT_MS = 300_000;
 
@@ -41,8 +43,9 @@ export async function loseHosts(platform: Platform, { ms }: Step, dice: Dice): P
       for (const name of ['order', 'secret'])
         platform.write(visitor, tenant, platform.newName(name), visitor.name);
     }
-    // On links that lose packets, a keeper may need more than the half second that a flush gives it.
-    await Promise.all(tenants.map((it) => visitor.on(it).flush({ members: 1 })));
+    const others = platform.members.filter((it) => it !== visitor);
+    dice.oneOf([null, ...others])?.node.pause(STALL_MS);
+    await Promise.all(tenants.map((it) => platform.flush(visitor, it)));
     const keepers = hosts().filter((it) =>
       it.keptNetworks().some((name) => tenants.includes(name)),
     );

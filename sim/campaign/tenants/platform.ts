@@ -18,6 +18,7 @@ import { Member } from './member.ts';
  *   parked      a network that was left without it returns from the tables file
  *   moves       a tenant's next member has its entries, whenever the last one left, and whatever fault or deploy came
  *               between. If that one forgot them beside a joiner, a warning may say that they are lost
+ *   second      with a healthy spare host in reach, a flush that has resolved is on two hosts
  *   losses      while one host is lost at a time, no flushed write is lost, no delete is undone, and no join waits for long
  *   absences    a keeper that stalls is replaced, and one that has missed a delete does not bring the entry back in silence
  *   wipes       a network that its last member forgot is empty for the next
@@ -33,6 +34,7 @@ export const TENANT_PROMISES = [
   'forgotten',
   'parked',
   'moves',
+  'second',
   'losses',
   'absences',
   'wipes',
@@ -73,10 +75,6 @@ export class Platform {
     this.world = world;
     this.#settings = settings;
     this.#programs = programs;
-  }
-
-  get losesPackets(): boolean {
-    return this.#settings.lossRate > 0;
   }
 
   count(what: string, times = 1): void {
@@ -165,6 +163,14 @@ export class Platform {
       member.settingsOf(network).set(key, value);
       written.set(key, value);
     }
+  }
+
+  /** Flushes while a healthy spare host is in reach. @returns the holders */
+  async flush(member: Member, network: string): Promise<readonly string[]> {
+    const { holders } = await member.on(network).flush();
+    if (holders.length === 0)
+      this.breach('second', `a flush of ${network} is only on ${member.name}`);
+    return holders;
   }
 
   /** Lets members leave networks for good. */

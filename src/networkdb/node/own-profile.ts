@@ -9,6 +9,7 @@ interface Constants {
   /** The Go NetworkDB level to announce, or null if no Go node reads it. */
   readonly goLevel: number | null;
   readonly startedAt: number | undefined;
+  readonly hasFile: boolean;
 }
 
 /** What this node says about itself: its hostname, its tags and whether it drains. */
@@ -27,8 +28,8 @@ export class OwnProfile {
 
   /** Encodes the profile and the constants as the metadata that the membership layer gossips. */
   metadata(): Uint8Array {
-    const { features, goLevel, startedAt } = this.#constants;
-    return encodeCapabilities(features, encodeProfile(this.#profile, startedAt), goLevel);
+    const { features, goLevel, hasFile, startedAt } = this.#constants;
+    return encodeCapabilities(features, encodeProfile(this.#profile, startedAt, hasFile), goLevel);
   }
 
   /** Changes the profile. @param announce - tells the cluster. If it throws, the change is undone */

@@ -22,6 +22,7 @@ import { WriteReceiver } from './inbound/receiver.ts';
 import { UnknownMembers } from './inbound/unknown-members.ts';
 import type { KeeperHooks } from './keeper-hooks.ts';
 import { KeeperWaits } from './flush/keeper-waits.ts';
+import { Silences } from './flush/silences.ts';
 import { Departures } from './leave/departures.ts';
 import { FrozenCopies } from './leave/v2/frozen-copies.ts';
 import { Writer } from './local-writes/writer.ts';
@@ -55,6 +56,7 @@ export abstract class Replication {
   readonly confirmations: Confirmations;
   readonly saves: Saves;
   readonly joinBarrier: FlusherSide;
+  readonly silences: Silences;
   readonly keeperWaits: KeeperWaits;
   readonly departures: Departures;
   readonly frozen: FrozenCopies;
@@ -94,6 +96,7 @@ export abstract class Replication {
     this.joinBarrier = new FlusherSide(state, this.links, this.confirmations);
     this.gates = new WriteGates(state, this.router, this.confirmations);
     this.clusterGossip = new ClusterGossip(state);
+    this.silences = new Silences(state, this);
     this.keeperWaits = new KeeperWaits(state, this);
     this.departures = new Departures(state, this.router, this.clusterGossip);
     this.frozen = new FrozenCopies(state, this, this.clusterGossip, this.departures);

@@ -27,7 +27,7 @@ export class Growth {
    * An entry was stored.
    *
    * @param isNew - the key had no live entry
-   * @param occupied - live and hidden entries in memory now
+   * @param occupied - live and hidden entries in memory now, without second copies of other networks
    */
   stored(at: At, entry: StoredEntry, isNew: boolean, occupied: number): readonly SizeFact[] {
     const { maxEntries, maxValueBytes } = this.#limits;

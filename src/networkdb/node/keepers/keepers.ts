@@ -12,7 +12,7 @@ import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachment
 import { isCurrent, runsRelease2 } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
-import type { KeeperHooks, Replication } from '../../replication/index.ts';
+import type { KeeperHooks, Need, Replication } from '../../replication/index.ts';
 import { passOnLastWrites, reportLoss } from '../../replication/index.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import { otherSide } from '../readiness/kept-copies.ts';
@@ -52,7 +52,10 @@ import { OtherFiles } from './other-files.ts';
  */
 
 type Parts = RoleParts &
-  Pick<Replication, 'bulkSync' | 'keeperWaits' | 'links' | 'rounds' | 'router' | 'unknown'> & {
+  Pick<
+    Replication,
+    'bulkSync' | 'keeperWaits' | 'links' | 'rounds' | 'router' | 'silences' | 'unknown'
+  > & {
     readonly standings: Standings;
   };
 
@@ -145,7 +148,7 @@ export class Keepers implements KeeperHooks {
       return { hasCopy: kept.isWhole, isCopyOutdated: kept.isOld };
     }
     const { hasBeenReady, keeps, origin } = own;
-    this.#room.count(network, 0);
+    this.#room.release(network);
     detach(this.#parts, own, true);
     if (keeps === 'fetching') {
       const isPartial =
@@ -233,15 +236,21 @@ export class Keepers implements KeeperHooks {
     this.#agenda.soon(own.network);
   }
 
-  isRecruiting(network: string): boolean {
+  recruitFor(network: string, need: Need): boolean {
     const { attachments, nodes } = this.#parts.state;
     // Each flush asks. If all members hold the network, as on one host, there is nobody to recruit.
     if (attachments.memberCount(network) >= nodes.activeCount) return false;
     const own = attachments.held(network);
-    if (own === undefined || !this.#mayAct || this.recruiter.isSettled(network)) return false;
-    this.recruiter.stopAwaitingDeploy(network);
-    this.recruiter.review(own);
+    if (own === undefined || !this.#mayAct) return false;
+    this.recruiter.review(own, need);
     return this.recruiter.isAsking(network);
+  }
+
+  warnOfOneCopy(network: string): void {
+    const { attachments, nodes } = this.#parts.state;
+    const own = attachments.held(network);
+    const hasOthers = attachments.memberCount(network) < nodes.activeCount + nodes.failedCount;
+    if (own !== undefined && hasOthers && this.#mayAct) this.recruiter.warnOfOneCopy(own);
   }
 
   wake(network: string): void {
@@ -335,6 +344,7 @@ export class Keepers implements KeeperHooks {
   memberArrived(member: string): void {
     const { life, membership } = this.#parts.state;
     this.recruiter.ages.arrived(member);
+    this.#parts.silences.arrived(member);
     this.#agenda.hurry(REJOIN_MS);
     if (this.#hasMetCluster !== 'no') return;
     this.#hasMetCluster = 'just now';
@@ -360,6 +370,7 @@ export class Keepers implements KeeperHooks {
     this.#tickedAt = clock.now();
     replica.failureReports.strikeOutlasted();
     this.otherFiles.tick();
+    for (const network of this.#room.excess()) this.#agenda.soon(network);
     // The members behind a partition fail one by one, and a network's holder may have been the first.
     if (attachments.keptNetworks.size > 0 && nodes.failedCount > 0)
       for (const name of otherSide(this.#parts.state).hosts.keys())
@@ -420,7 +431,7 @@ export class Keepers implements KeeperHooks {
   }
 
   #drop(own: OwnAttachment): void {
-    this.#room.count(own.network, 0);
+    this.#room.dropped(own.network);
     dropCopy(this.#parts, own);
   }
 
@@ -541,7 +552,7 @@ export class Keepers implements KeeperHooks {
     else if (start === 'news' || isUndone) announce(this.#parts, own);
     if (own.keeps === undefined) return this.recruiter.review(own);
     if (frozen.hasOldMember(network)) {
-      this.#room.count(network, 0);
+      this.#room.release(network);
       if (sizeOf(state, network).entries === 0) dropCopy(this.#parts, own);
       else leave(this.#parts, own, false);
       return;
@@ -553,7 +564,8 @@ export class Keepers implements KeeperHooks {
     );
     const announced =
       own.keeps === 'fetching' && own.origin?.kind === 'asked' ? own.origin.bytes : 0;
-    this.#room.count(network, isSecond ? Math.max(announced, costOf(sizeOf(state, network))) : 0);
+    if (isSecond) this.#room.count(network, announced);
+    else this.#room.release(network);
     this.#surplus.review(own, false);
     this.recruiter.review(own);
   }

@@ -1,20 +1,21 @@
-import { encodeKeepRequest, WRITES_KIND } from '../../../codec/index.ts';
+import { announcesFile, encodeKeepRequest, WRITES_KIND } from '../../../codec/index.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent, runsRelease3 } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
-import type { LastResort, Replication } from '../../replication/index.ts';
-import { bystandersOf } from '../../replication/index.ts';
+import { otherHolders } from '../../replica/peers/sharing.ts';
+import type { LastResort, Need, Replication } from '../../replication/index.ts';
+import { bystandersOf, stuckMs } from '../../replication/index.ts';
 import type { Agenda } from './agenda.ts';
 import { Ages } from './ages.ts';
-import { sizeOf } from './room.ts';
+import { costOf, sizeOf } from './room.ts';
 import { hasRecentDeletes } from './wipes.ts';
 
 /*
  * A holder that is alone asks another member to become a keeper. Holders on one host count as one, if the cluster has
- * another host.
+ * another host, and those that flushes pass over (`flush/keeper-waits.ts`) count as none.
  *
  * It prefers a member on another host, then one that has not refused or failed lately, then one with a tables file, and
  * then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the cluster.
@@ -33,13 +34,17 @@ type Context = Uses<
   | 'replica'
   | 'store'
   | 'tableClock'
+  | 'warn'
 >;
 
-type Parts = Pick<Replication, 'confirmations' | 'frozen' | 'keeperWaits' | 'links' | 'router'> & {
+type Parts = Pick<
+  Replication,
+  'confirmations' | 'frozen' | 'keeperWaits' | 'links' | 'router' | 'silences'
+> & {
   readonly state: Context;
 };
 
-/** A member gets this long to answer and to show up as a holder, before the next is asked. */
+/** At a stop, a member that has agreed gets this long to show up as a holder. */
 const ANSWER_MS = 1_000;
 /** A holder that may return from a stop, or start with this node, gets this long for that. So a deploy copies nothing, unless a flush needs the copy. */
 const DEPLOY_MS = 30_000;
@@ -47,11 +52,13 @@ const DEPLOY_MS = 30_000;
 const DEPLOYS_APART_MS = 120_000;
 /** The most members that are asked within `ROUND_MS`, or at a stop unless most hang. When a whole cluster stops, everybody refuses. */
 const MAX_ASKED = 6;
-/** A member is asked about a network at most once in this time. */
+/** A member that has refused a network, or is stuck, is not asked again within this time. */
 const ROUND_MS = 60_000;
 /** The pause after a keeper that has gone within `ROUND_MS` doubles between these, because the copy may be what kills it. */
 const MIN_PAUSE_MS = 1_000;
 const MAX_PAUSE_MS = 600_000;
+/** A flush ends a pause of up to this length, which three keepers in a row have caused. */
+const SHORT_PAUSE_MS = 4_000;
 /** The process that saves a shared file is asked this often, and so is a stand-in. */
 const REMINDER_MS = 5_000;
 /** How long a refusal or a failure makes a member a worse choice for all networks. */
@@ -64,7 +71,9 @@ interface Search {
   /** When each member was last asked. */
   readonly askedAt: Map<string, number>;
   /** The member whose answer is due, or that has agreed and is no holder yet. */
-  asking: { readonly member: string; readonly until: number } | null;
+  asking: { readonly member: string } | null;
+  /** Whether a member has refused since the network last had enough copies, and whether that has been reported. */
+  refusal: 'none' | 'heard' | 'reported';
   notBefore: number;
   /** When the last wait for a deploy began. */
   deployedAt: number;
@@ -90,6 +99,7 @@ export class Recruiter {
     this.#searches = parts.state.networks.untilLeave<Search>(() => ({
       askedAt: new Map(),
       asking: null,
+      refusal: 'none',
       notBefore: -Infinity,
       deployedAt: -Infinity,
       deployEndsAt: -Infinity,
@@ -118,10 +128,7 @@ export class Recruiter {
 
   isAsking(network: string): boolean {
     const asking = this.#searches.get(network)?.asking ?? null;
-    const { attachments, clock } = this.#parts.state;
-    return (
-      asking !== null && clock.now() < asking.until && !attachments.isHolder(network, asking.member)
-    );
+    return asking !== null && !this.#parts.state.attachments.isHolder(network, asking.member);
   }
 
   /** Asks nobody for as long as the other holders of a deploy may need to start. */
@@ -133,61 +140,77 @@ export class Recruiter {
     search.deployEndsAt = now + DEPLOY_MS;
   }
 
-  /** Ends that wait. A write that is confirmed meanwhile would be on one host. */
-  stopAwaitingDeploy(network: string): void {
-    const search = this.#searches.get(network);
-    if (search !== undefined) search.deployEndsAt = -Infinity;
-  }
-
   /** Call this when another holder has gone. @param mayReturn - whether a restart would make it a holder again */
   lost(network: string, holder: string, mayReturn: boolean): void {
     const { clock, nodes } = this.#parts.state;
     const search = this.#searches.of(network);
     search.hasLostHolder = true;
-    if (mayReturn && nodes.get(holder)?.state === 'left') return this.awaitDeploy(network);
-    if (!nodes.isFailed(holder)) return;
-    this.#doubt(holder);
     const isEarly = clock.now() - (search.askedAt.get(holder) ?? -Infinity) < ROUND_MS;
+    search.askedAt.delete(holder);
+    if (search.asking?.member === holder) search.asking = null;
+    if (nodes.get(holder)?.state === 'left')
+      return mayReturn ? this.awaitDeploy(network) : undefined;
+    if (nodes.isFailed(holder) || isEarly) this.#doubt(holder);
     search.pauseMs = isEarly
       ? Math.min(Math.max(MIN_PAUSE_MS, 2 * search.pauseMs), MAX_PAUSE_MS)
       : 0;
     search.notBefore = Math.max(search.notBefore, clock.now() + search.pauseMs);
   }
 
-  /** Asks a member if the network needs another copy, and that is due. */
-  review(own: OwnAttachment): void {
+  /** Asks a member if the network needs another copy, and that is due. @param need - what a flush is waiting for */
+  review(own: OwnAttachment, need?: Need): void {
     const { network } = own;
-    const { attachments, clock, localName } = this.#parts.state;
+    const { clock, options, warn } = this.#parts.state;
     const now = clock.now();
-    if (this.isAsking(network)) return this.#agenda.after(network, ANSWER_MS);
+    if (this.isAsking(network)) return;
     const known = this.#searches.get(network);
-    if (known !== undefined && known.asking !== null) {
-      if (!attachments.isHolder(network, known.asking.member)) this.#doubt(known.asking.member);
-      known.asking = null;
-    }
-    this.#retainStandIns(network);
+    if (known !== undefined) known.asking = null;
+    if (need === undefined) this.#retainStandIns(network);
     const lockHolder = this.#missingLockHolder(network);
-    const isWanted = this.#isWorthCopies(own) && !this.#parts.frozen.hasOldHolder(network);
-    const isShort = isWanted && this.#parts.state.options.copies > 1 && !this.#hasTwoHosts(network);
-    if (!isShort && known !== undefined) known.scarceSince = null;
+    const isWanted = this.#isWanted(own);
+    const isShort =
+      isWanted && options.copies > 1 && (need !== undefined || !this.#hasTwoHosts(network));
+    if (!isShort && known !== undefined)
+      Object.assign(known, { scarceSince: null, refusal: 'none' });
     if (!isShort && !(isWanted && lockHolder !== undefined)) return;
     const search = this.#searches.of(network);
     if (
       lockHolder !== undefined &&
-      now - (search.askedAt.get(lockHolder) ?? -Infinity) >= REMINDER_MS
+      now - (search.askedAt.get(lockHolder) ?? -Infinity) >= REMINDER_MS &&
+      !this.#parts.silences.isSilent(lockHolder)
     )
       return this.#recruit(network, search, lockHolder, true);
-    this.#agenda.after(network, lockHolder === undefined ? ROUND_MS : REMINDER_MS);
+    const isCalm = lockHolder === undefined && this.#passedOver(network).length === 0;
+    this.#agenda.after(network, isCalm ? ROUND_MS : REMINDER_MS);
     if (!isShort) return;
-    const isAlone = this.#holders(network).length === 1;
-    const places = this.#bystanders(network).filter(
-      (it) => isAlone || this.#hostOf(it) !== this.#hostOf(localName),
-    );
-    search.scarceSince = places.length === 0 ? null : (search.scarceSince ?? now);
-    const dueAt = Math.max(search.notBefore, search.deployEndsAt);
-    if (now < dueAt) return this.#agenda.after(network, dueAt - now);
+    const places = this.#places(network, need);
+    if (need !== 'file')
+      search.scarceSince = places.length === 0 ? null : (search.scarceSince ?? now);
+    const dueAt = Math.max(search.notBefore, need === undefined ? search.deployEndsAt : -Infinity);
+    if (now < dueAt && (need === undefined || search.pauseMs > SHORT_PAUSE_MS))
+      return this.#agenda.after(network, dueAt - now);
     const member = this.#nextOf(own, search, places);
     if (member !== undefined) return this.#recruit(network, search, member, false);
+    if (search.refusal !== 'heard' || need !== undefined || places.length === 0) return;
+    search.refusal = 'reported';
+    warn.noRoomForCopy(network, costOf(sizeOf(this.#parts.state, network)), places);
+  }
+
+  /** Call this when a flush has resolved on one host. It warns if the cluster has another that should have the writes. */
+  warnOfOneCopy(own: OwnAttachment): void {
+    const { attachments, options, replica, warn } = this.#parts.state;
+    const { network } = own;
+    if (options.copies === 1 || !this.#isWanted(own)) return;
+    const failedKeepers = replica.failureReports
+      .holders(network)
+      .map(({ name }) => name)
+      .filter((it) => attachments.peer(it, network)?.keeps !== undefined);
+    const others = this.#helpful(network, [
+      ...this.#passedOver(network),
+      ...failedKeepers,
+      ...this.#bystanders(network),
+    ]);
+    if (others.length > 0) warn.flushedOneCopy(network, others);
   }
 
   /** Begins the search of a node that is stopping, which asks even if it would otherwise ask nobody. */
@@ -230,27 +253,49 @@ export class Recruiter {
     };
   }
 
-  /** A keeper that stands in for one that is behind would go, because it reaches that one. So it is asked to stay. */
+  /** A keeper that stands in for one that is passed over would go, because it reaches that one. So it is asked to stay. */
   #retainStandIns(network: string): void {
-    const { keeperWaits, state } = this.#parts;
-    const behind = keeperWaits.behind(network);
-    if (behind.size === 0) return;
+    const { state } = this.#parts;
+    const passedOver = this.#passedOver(network);
+    if (passedOver.length === 0) return;
     this.#agenda.after(network, REMINDER_MS);
-    for (const it of state.attachments.holders(network))
-      if (it !== state.localName && !behind.has(it) && state.attachments.isKeeper(network, it))
+    for (const it of otherHolders(state, network))
+      if (!passedOver.includes(it) && state.attachments.isKeeper(network, it))
         this.#ask(network, it, false, () => undefined);
   }
 
-  /** Tombstones alone matter only while a failed holder may have what they delete. */
-  #isWorthCopies(own: OwnAttachment): boolean {
-    const { state } = this.#parts;
+  #passedOver(network: string): string[] {
+    const { keeperWaits, state } = this.#parts;
+    return otherHolders(state, network).filter((it) => keeperWaits.isPassedOver(network, it));
+  }
+
+  /** Whether a network is worth copies. Tombstones alone are, while an absent holder may have what they delete. */
+  #isWanted(own: OwnAttachment): boolean {
+    const { frozen, state } = this.#parts;
+    const { network } = own;
     const isWhole = own.keeps === undefined ? own.readyAt !== null : own.keeps !== 'fetching';
     if (!isWhole || (own.keeps !== undefined && isDraining(state, state.localName))) return false;
-    if (state.replica.liveLasting(own.network) > 0) return true;
+    if (frozen.hasOldHolder(network)) return false;
+    if (state.replica.liveLasting(network) > 0) return true;
     return (
-      state.replica.failureReports.holders(own.network).length > 0 &&
-      sizeOf(state, own.network).entries > 0
+      sizeOf(state, network).entries > 0 &&
+      state.replica.failureReports.holders(network).length + this.#passedOver(network).length > 0
     );
+  }
+
+  /** The members that could be asked. */
+  #places(network: string, need?: Need): string[] {
+    const bystanders = this.#bystanders(network);
+    return need === 'file'
+      ? bystanders.filter((it) => this.#hasFile(it))
+      : this.#helpful(network, bystanders);
+  }
+
+  /** Those whose copy would help. One on this host does only if no other process has a copy. */
+  #helpful(network: string, members: readonly string[]): string[] {
+    const host = this.#hostOf(this.#parts.state.localName);
+    const isAlone = this.#copies(network).length === 0;
+    return members.filter((it) => isAlone || this.#hostOf(it) !== host);
   }
 
   /** The process that saves this node's tables file, if it lacks the network. */
@@ -271,9 +316,11 @@ export class Recruiter {
     const { state } = this.#parts;
     const since = state.clock.now() - ROUND_MS;
     for (const member of askedAt.keys()) if (!state.nodes.isActive(member)) askedAt.delete(member);
-    if ([...askedAt.values()].filter((at) => at > since).length >= MAX_ASKED) return undefined;
+    const isSpent = (it: string): boolean =>
+      this.#parts.silences.isSilent(it) ? askedAt.has(it) : (askedAt.get(it) ?? -Infinity) > since;
+    if (places.filter(isSpent).length >= MAX_ASKED) return undefined;
     const able = places.filter(
-      (it) => !isDraining(state, it) && (askedAt.get(it) ?? -Infinity) <= since,
+      (it) => !isDraining(state, it) && !isSpent(it) && !this.#parts.silences.isSilent(it),
     );
     const isFirst = !hasLostHolder && (origin === undefined || origin.kind === 'leave');
     const ranked = this.#ranked(network, able, isFirst ? this.ages.newcomers(able) : undefined);
@@ -281,28 +328,48 @@ export class Recruiter {
   }
 
   #recruit(network: string, search: Search, member: string, isLast: boolean): void {
-    const now = this.#parts.state.clock.now();
-    const asking = { member, until: now + ANSWER_MS };
-    search.askedAt.set(member, now);
+    const { confirmations, silences, state } = this.#parts;
+    const askedAt = state.clock.now();
+    const asking = { member };
+    const isOpen = (): boolean =>
+      search.asking === asking && this.#searches.get(network) === search;
+    const giveUp = (): void => {
+      this.#doubt(member);
+      search.asking = null;
+      this.#agenda.soon(network);
+      confirmations.reconsider(network);
+    };
+    search.askedAt.set(member, askedAt);
     search.asking = asking;
-    this.#agenda.after(network, ANSWER_MS);
-    this.#ask(network, member, isLast, (hasAgreed) => {
-      if (search.asking !== asking || this.#searches.get(network) !== search) return;
-      if (!hasAgreed) {
-        this.#doubt(member);
-        search.asking = null;
-        this.#agenda.soon(network);
-      }
-      this.#parts.confirmations.reconsider(network);
+    silences.watch(member, () => {
+      if (!isOpen() || !this.isAsking(network)) return false;
+      const isSilent = silences.isSilent(member);
+      if (!isSilent && state.clock.now() - askedAt < stuckMs(state, member)) return true;
+      // A silent member may be asked again as soon as it answers.
+      if (isSilent) search.askedAt.set(member, askedAt - ROUND_MS);
+      giveUp();
+      return false;
+    });
+    this.#ask(network, member, isLast, (hasAgreed, isRefusal) => {
+      if (!isOpen()) return;
+      if (isRefusal && search.refusal === 'none') search.refusal = 'heard';
+      if (hasAgreed) confirmations.reconsider(network);
+      else giveUp();
     });
   }
 
-  #ask(network: string, member: string, isLast: boolean, done: (hasAgreed: boolean) => void): void {
+  #ask(
+    network: string,
+    member: string,
+    isLast: boolean,
+    done: (hasAgreed: boolean, isRefusal: boolean) => void,
+  ): void {
     const { router, state } = this.#parts;
     const body = encodeKeepRequest({ isLast, ...sizeOf(state, network) });
-    router.outboxes
-      .of(network, member)
-      .ask('', WRITES_KIND.keep, body, (ack) => done(ack?.lacking.length === 0 && !ack.isLeaving));
+    router.outboxes.of(network, member).ask('', WRITES_KIND.keep, body, (ack) => {
+      const isStaying = ack?.isLeaving === false;
+      done(isStaying && ack.lacking.length === 0, isStaying && ack.lacking.length > 0);
+    });
   }
 
   #bystanders(network: string): string[] {
@@ -322,7 +389,7 @@ export class Recruiter {
         isDraining(state, member),
         this.#hostOf(member) === this.#hostOf(localName),
         this.#isDoubted(member),
-        !attachments.savesFile(member),
+        !this.#hasFile(member),
         newcomers?.has(member) === true,
         member < first,
       ].reduce((rank, isWorse) => 2 * rank + Number(isWorse), 0);
@@ -345,21 +412,30 @@ export class Recruiter {
     if (record !== undefined) this.#doubtedAt.set(record, clock.now());
   }
 
-  /** A member that runs Go holds no lasting entries. */
-  #holders(network: string): string[] {
-    const { state } = this.#parts;
-    return state.attachments
-      .holders(network)
-      .filter((it) => it === state.localName || isCurrent(state, it));
+  /** The other holders that count. A member that runs Go holds no lasting entries. */
+  #copies(network: string): string[] {
+    const { keeperWaits, state } = this.#parts;
+    return otherHolders(state, network).filter(
+      (it) => isCurrent(state, it) && !keeperWaits.isPassedOver(network, it),
+    );
   }
 
   #hasTwoHosts(network: string): boolean {
-    const { state } = this.#parts;
+    const { keeperWaits, state } = this.#parts;
     const host = this.#hostOf(state.localName);
-    const behind = this.#parts.keeperWaits.behind(network);
     return state.attachments
       .holders(network)
-      .some((it) => this.#hostOf(it) !== host && isCurrent(state, it) && !behind.has(it));
+      .some(
+        (it) =>
+          this.#hostOf(it) !== host &&
+          isCurrent(state, it) &&
+          !keeperWaits.isPassedOver(network, it),
+      );
+  }
+
+  #hasFile(member: string): boolean {
+    const metadata = this.#parts.state.nodes.get(member)?.metadata;
+    return metadata !== undefined && announcesFile(metadata);
   }
 
   #hostOf(member: string): string | undefined {

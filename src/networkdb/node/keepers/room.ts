@@ -5,9 +5,11 @@ import { keyspacesFor } from '../../store/keyspaces.ts';
 /*
  * A large network must not land on a small worker. So the copies that are not the last share a budget, and the largest
  * are given up when they outgrow it. A last copy is refused only if the node's own networks need the room.
+ *
+ * The own networks come first. Giving a copy up takes a moment, so their writes are judged as if it had gone already.
  */
 
-type Context = Uses<'attachments' | 'options' | 'store'>;
+type Context = Uses<'attachments' | 'life' | 'options' | 'replica' | 'store'>;
 
 /** The memory that an entry takes beside its key and value. */
 const ENTRY_BYTES = 300;
@@ -16,6 +18,18 @@ const SECOND_SHARE = 0.25;
 const BYTES_SHARE = 0.5;
 /** The share of `limits.maxEntries` up to which any copy is accepted. */
 const ENTRIES_SHARE = 0.9;
+/** Second copies go when the node's tables take more than this share of either limit. */
+const FULL_SHARE = 0.9;
+/** The store frees the entries of a dropped copy within this time. */
+const SWEEP_MS = 1_000;
+
+interface SecondCopy {
+  /** It includes what is still to be fetched. */
+  readonly cost: number;
+  /** What is live here. */
+  readonly entries: number;
+  readonly bytes: number;
+}
 
 /** The size of this node's lasting entries of a network. */
 export function sizeOf({ store }: Uses<'store'>, network: string): Omit<KeepRequest, 'isLast'> {
@@ -31,11 +45,9 @@ export function costOf({ bytes, entries }: Omit<KeepRequest, 'isLast'>): number 
 /** The room that this node has for the networks that it keeps. */
 export class Room {
   readonly #state: Context;
-  /** The costs of the copies that are not the last. */
-  readonly #costs = new Map<string, number>();
+  /** The copies that are not the last. */
+  readonly #copies = new Map<string, SecondCopy>();
   #total = 0;
-  /** Null after a change. */
-  #excess: ReadonlySet<string> | null = null;
 
   constructor(state: Context) {
     this.#state = state;
@@ -60,26 +72,59 @@ export class Room {
     );
   }
 
-  /** @param cost - 0 for a copy that is the last, or has gone */
-  count(network: string, cost: number): void {
-    const change = cost - (this.#costs.get(network) ?? 0);
-    if (change === 0) return;
-    if (cost === 0) this.#costs.delete(network);
-    else this.#costs.set(network, cost);
-    this.#total += change;
-    this.#excess = null;
+  /** Counts a copy that is not the last. @param announced - its cost, if it is still being fetched */
+  count(network: string, announced: number): void {
+    const size = sizeOf(this.#state, network);
+    const entries = this.#state.replica.liveLasting(network);
+    const copy = { cost: Math.max(announced, costOf(size)), entries, bytes: size.bytes };
+    this.release(network);
+    this.#copies.set(network, copy);
+    this.#total += copy.cost;
+    this.#setAside(copy, 1);
   }
 
-  /** The largest copies, without which the others fit. */
-  excess(): ReadonlySet<string> {
-    if (this.#excess !== null) return this.#excess;
-    const excess = new Set<string>();
-    let over = this.#total - this.#budget;
-    for (const [network, cost] of over > 0 ? [...this.#costs].sort(([, a], [, b]) => b - a) : []) {
-      excess.add(network);
-      if ((over -= cost) <= 0) break;
+  /** Call this when a copy has become the last, or this node's own. */
+  release(network: string): void {
+    const copy = this.#copies.get(network);
+    if (copy === undefined) return;
+    this.#copies.delete(network);
+    this.#total -= copy.cost;
+    this.#setAside(copy, -1);
+  }
+
+  dropped(network: string): void {
+    const copy = this.#copies.get(network);
+    if (copy === undefined) return;
+    this.release(network);
+    this.#setAside(copy, 1);
+    this.#state.life.after(SWEEP_MS, () => this.#setAside(copy, -1));
+  }
+
+  /** The largest copies, without which the others and the node's own networks fit. */
+  excess(): string[] {
+    const { options, store } = this.#state;
+    const { maxBytes, maxEntries } = options.limits;
+    const over = {
+      cost: this.#total - this.#budget,
+      entries: store.occupied - FULL_SHARE * maxEntries,
+      bytes: store.bytes.live - FULL_SHARE * (maxBytes ?? Infinity),
+    };
+    const fits = (): boolean => Math.max(over.cost, over.entries, over.bytes) <= 0;
+    const excess: string[] = [];
+    for (const [network, copy] of fits()
+      ? []
+      : [...this.#copies].sort(([, a], [, b]) => b.cost - a.cost)) {
+      excess.push(network);
+      for (const it of ['cost', 'entries', 'bytes'] as const) over[it] -= copy[it];
+      if (fits()) break;
     }
-    return (this.#excess = excess);
+    return excess;
+  }
+
+  #setAside({ bytes, entries }: SecondCopy, sign: 1 | -1): void {
+    const { secondCopies } = this.#state.store;
+    secondCopies.entries += sign * entries;
+    secondCopies.bytes += sign * bytes;
   }
 
   get #budget(): number {

@@ -1,18 +1,23 @@
-import type { Timer } from '../../../runtime/index.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 import { distanceMs } from '../../replica/peers/distance.ts';
+import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
-import type { KeeperHooks } from '../keeper-hooks.ts';
+import type { KeeperHooks, Need } from '../keeper-hooks.ts';
 import type { Router } from '../spread/router.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { Confirmation, Confirmations } from './confirmations.ts';
+import type { Silences } from './silences.ts';
+import { KEEPER_MS } from './silences.ts';
 
 /*
- * A flush of lasting writes also waits for the keepers, and for a first one that is still being asked. A keeper may
- * belong to another service, whose sickness must delay only itself. So the wait is short, and a keeper that was late is
- * not awaited again until a minute after it has caught up. One that stays behind, or is late again and again, gets a
- * stand-in.
+ * A flush of lasting writes waits until a second host has them. It waits for a holder for as long as that one answers and
+ * gets further. Otherwise it passes that one over, and has another host asked. If none is left, it ends with a warning.
+ *
+ * A keeper may belong to another service, whose sickness must delay only itself. So no flush waits for one that is passed
+ * over: a silent one until it answers again (`silences.ts`), and one that is stuck until it has caught up. And once a
+ * second host has the writes, the other keepers get only half a second.
  */
 
 type Context = Uses<
@@ -20,80 +25,97 @@ type Context = Uses<
 >;
 
 interface Parts {
+  readonly bulkSync: Pick<BulkSync, 'chunkSentAt' | 'isMoving'>;
   readonly confirmations: Confirmations;
-  readonly keepers: Pick<KeeperHooks, 'isRecruiting'>;
-  readonly router: Pick<Router, 'numbers'>;
+  readonly keepers: Pick<KeeperHooks, 'recruitFor' | 'warnOfOneCopy'>;
+  readonly router: Pick<Router, 'numbers' | 'outboxes'>;
+  readonly silences: Silences;
 }
 
-/** The longest that a flush waits for keepers on a local network. */
-export const KEEPER_MS = 500;
+/** A member that answers is stuck once it has got no further for this long, as behind a firewall that blocks TCP. */
+const STUCK_MS = 5_000;
 /** The round trips in which a new keeper is dialled and asked, fetches its copy, and says so. */
 const ROUND_TRIPS = 10;
-const MAX_DISTANCE_MS = 2_000;
-/** A keeper that was late is not awaited for this long. */
-export const PROBATION_MS = 60_000;
+/** How soon a keeper that was about to go is asked again. */
+const RETRY_MS = 1_000;
 
-/** A keeper that has not caught up after this long is replaced. */
-const BEHIND_MS = 5_000;
-/** A keeper that is late twice within this time stutters, and is replaced for as long. */
-const STUTTER_MS = 600_000;
-const NOBODY: ReadonlySet<string> = new Set();
+/** How long a member that answers may take without getting further. */
+export function stuckMs(state: Uses<'membership'>, member: string): number {
+  return STUCK_MS + ROUND_TRIPS * distanceMs(state, member);
+}
+
+/** What a flush is about. */
+export interface KeeperTask {
+  readonly network: string;
+  /** Undefined for all. */
+  readonly tables: readonly string[] | undefined;
+  /** Whether the caller has chosen to go on without a member. */
+  readonly isSkipped: (name: string) => boolean;
+}
 
 /** The part that keepers play in one flush. */
 export interface KeeperWait {
   /** Whether the flush has lasting writes. If not, it neither asks nor counts a keeper. */
   readonly involvesKeepers: boolean;
-  /** Call this when the flush has enough members. @returns whether it must still wait */
-  holdsUp(outcomes: Confirmation['outcomes']): boolean;
-  /** @param hasResolved - whether the flush has succeeded */
-  end(hasResolved: boolean): void;
+  /** Call this once the flush has taken longer than most. Until then it needs no timer. */
+  slow(): void;
+  /**
+   * Call this when the flush waits for no member.
+   *
+   * @param holders - those that have the writes
+   * @param lacksFile - whether the flush would fail because no holder has a tables file
+   * @returns whether it must still wait
+   */
+  holdsUp(
+    outcomes: Confirmation['outcomes'],
+    holders: readonly string[],
+    lacksFile: boolean,
+  ): boolean;
+  /** Whether a holder has held the flush up at the last call. */
+  awaits(holder: string): boolean;
+  /** Call this when the flush has succeeded. */
+  resolved(holders: readonly string[]): void;
 }
 
 const WITHOUT_KEEPERS: KeeperWait = {
   involvesKeepers: false,
+  slow: () => undefined,
   holdsUp: () => false,
-  end: () => undefined,
+  awaits: () => false,
+  resolved: () => undefined,
 };
 
-/** A keeper that has been late within `STUTTER_MS`. */
-interface Laggard {
-  lateAt: number;
-  caughtUpAt: number;
-  /** Set while a confirmation measures how long it takes to catch up. */
-  state: 'asked' | 'late' | 'behind' | null;
+/** A holder that a flush has had to wait for, and that has not caught up yet. */
+interface Lag {
+  /** `late` after half a second. */
+  stage: 'new' | 'late' | 'stuck';
 }
 
-interface Lateness {
+interface Lags {
   /** The number of the latest write that a flush of all tables has covered. */
   flushedUpTo: number;
-  readonly laggards: Map<string, Laggard>;
-  /** There is only one, because the cause is probably here if its stand-in is late too. */
-  stutterer: string | null;
-  /** A keeper that confirms in time, but whose copy has held up a flush. That is no sickness, and is awaited only once. */
-  slowFetcher: string | null;
+  readonly byHolder: Map<string, Lag>;
 }
 
 /** Decides how long flushes wait for keepers. */
 export class KeeperWaits {
   readonly #state: Context;
   readonly #parts: Parts;
-  readonly #networks: PerNetwork<Lateness>;
+  readonly #networks: PerNetwork<Lags>;
 
   constructor(state: Context, parts: Parts) {
     this.#state = state;
     this.#parts = parts;
-    this.#networks = state.networks.untilLeave<Lateness>(() => ({
+    this.#networks = state.networks.untilLeave<Lags>(() => ({
       flushedUpTo: 0,
-      laggards: new Map(),
-      stutterer: null,
-      slowFetcher: null,
+      byHolder: new Map(),
     }));
   }
 
-  /** Whether a keeper has lately held up a flush. */
-  isLate(network: string, keeper: string): boolean {
-    const laggard = this.#networks.get(network)?.laggards.get(keeper);
-    return laggard !== undefined && this.#state.clock.now() < laggard.caughtUpAt + PROBATION_MS;
+  /** Whether a holder lacks flushed writes and is silent or stuck, so that it counts as no copy. */
+  isPassedOver(network: string, holder: string): boolean {
+    const lag = this.#networks.get(network)?.byHolder.get(holder);
+    return lag !== undefined && (lag.stage === 'stuck' || this.#parts.silences.isSilent(holder));
   }
 
   /** Whether a keeper is still fetching what this node could give it. It may have a flush's writes, but serves no join. */
@@ -102,25 +124,10 @@ export class KeeperWaits {
     return !attachments.isReady(network, keeper) && attachments.held(network)?.readyAt !== null;
   }
 
-  /** The keepers that have not confirmed a flush for seconds, or that stutter, so that they count as no copy. */
-  behind(network: string): ReadonlySet<string> {
-    const known = this.#networks.get(network);
-    if (known === undefined || known.laggards.size === 0) return NOBODY;
-    const { attachments, clock } = this.#state;
-    const behind = new Set<string>();
-    for (const [keeper, { lateAt, state }] of known.laggards) {
-      const isOver = clock.now() - lateAt >= STUTTER_MS || !attachments.isKeeper(network, keeper);
-      if (state === null && isOver) known.laggards.delete(keeper);
-      else if (state === 'behind' || keeper === known.stutterer) behind.add(keeper);
-    }
-    if (known.stutterer !== null && !behind.has(known.stutterer)) known.stutterer = null;
-    return behind;
-  }
-
-  /** Call this when a flush begins. @param tables - undefined for all */
-  begin(network: string, tables: readonly string[] | undefined): KeeperWait {
-    const { attachments, clock, life, localName, store } = this.#state;
-    const { confirmations, keepers, router } = this.#parts;
+  /** Call this when a flush begins. */
+  begin({ isSkipped, network, tables }: KeeperTask): KeeperWait {
+    const { attachments, localName, nodes, store } = this.#state;
+    const { keepers, router } = this.#parts;
     const lastingUpTo = router.numbers.latestLasting(network);
     if (lastingUpTo === 0) return WITHOUT_KEEPERS;
     const known = this.#networks.of(network);
@@ -129,94 +136,94 @@ export class KeeperWaits {
     const isFlushed =
       lastingUpTo <= known.flushedUpTo && lastingUpTo < router.numbers.latest(network);
     if (tables === undefined ? isFlushed : !tables.some(isLasting)) return WITHOUT_KEEPERS;
-    for (const [keeper, laggard] of known.laggards)
-      if (laggard.state === null && this.isLate(network, keeper))
-        this.#follow(network, keeper, laggard);
-    const endsAt = clock.now() + KEEPER_MS;
-    let timer: Timer | null = null;
-    let isOverdue = false;
-    const holdsUp = (outcomes: Confirmation['outcomes']): boolean => {
-      const isOpen = (it: string): boolean =>
-        it !== localName &&
-        attachments.isKeeper(network, it) &&
-        (!outcomes.has(it) || (this.lacksCopy(network, it) && it !== known.slowFetcher)) &&
-        !this.isLate(network, it);
+    const isElsewhere = (it: string): boolean =>
+      nodes.get(it)?.address.host !== nodes.get(localName)?.address.host;
+    let isSlow = false;
+    let awaited: readonly string[] = [];
+    const holdsUp: KeeperWait['holdsUp'] = (outcomes, holders, lacksFile) => {
+      const hasSecond = holders.some(isElsewhere);
+      const need: Need | null = lacksFile ? 'file' : hasSecond ? null : 'host';
+      const isAwaited = (it: string): boolean => {
+        if (this.isPassedOver(network, it)) return false;
+        if (attachments.isKeeper(network, it)) {
+          if (need !== null) return !holders.includes(it);
+          const isLate = known.byHolder.get(it)?.stage === 'late';
+          return !isLate && !outcomes.has(it) && !this.lacksCopy(network, it);
+        }
+        // A majority, or a number of members, can be complete on one host.
+        const isAble = isCurrent(this.#state, it) && attachments.isReady(network, it);
+        return !hasSecond && isElsewhere(it) && isAble && !outcomes.has(it) && !isSkipped(it);
+      };
       const hasKeepers = attachments.holderCount(network) > attachments.memberCount(network);
-      const open = hasKeepers ? attachments.holders(network).filter(isOpen) : [];
-      if (open.length === 0 && !keepers.isRecruiting(network)) return false;
-      if (isOverdue) {
-        for (const keeper of open)
-          if (outcomes.has(keeper)) known.slowFetcher = keeper;
-          else this.#noteLate(network, keeper);
-        return false;
-      }
-      timer ??= life.after(Math.max(0, endsAt - clock.now()), () => {
-        timer = life.after(this.#distanceMs(network), () => {
-          // After a stall of this process, the answer may be waiting in the socket.
-          timer = clock.afterPendingInput(() => {
-            isOverdue = true;
-            confirmations.reconsider(network);
-          });
-        });
-      });
-      return true;
+      awaited =
+        need !== null || hasKeepers ? otherHolders(this.#state, network).filter(isAwaited) : [];
+      for (const it of isSlow ? awaited : []) this.#follow(network, it, known);
+      return awaited.length > 0 || (need !== null && keepers.recruitFor(network, need));
     };
-    const end = (hasResolved: boolean): void => {
-      timer?.cancel();
-      if (hasResolved && tables === undefined)
-        known.flushedUpTo = Math.max(known.flushedUpTo, lastingUpTo);
+    const resolved = (holders: readonly string[]): void => {
+      if (tables === undefined) known.flushedUpTo = Math.max(known.flushedUpTo, lastingUpTo);
+      if (!holders.some(isElsewhere)) keepers.warnOfOneCopy(network);
     };
-    return { involvesKeepers: true, holdsUp, end };
+    return {
+      involvesKeepers: true,
+      slow: () => void (isSlow = true),
+      holdsUp,
+      awaits: (it) => awaited.includes(it),
+      resolved,
+    };
   }
 
-  /** What a distant keeper gets on top of `KEEPER_MS`. One that is still being asked is as far as any member. */
-  #distanceMs(network: string): number {
-    const keeper = otherHolders(this.#state, network).find((it) =>
-      this.#state.attachments.isKeeper(network, it),
-    );
-    const trips = keeper === undefined || this.lacksCopy(network, keeper) ? ROUND_TRIPS : 1;
-    return Math.min(trips * distanceMs(this.#state, keeper ?? ''), MAX_DISTANCE_MS);
-  }
-
-  #noteLate(network: string, keeper: string): void {
-    const known = this.#networks.of(network);
-    const lateAt = this.#state.clock.now();
-    const isAgain = lateAt - (known.laggards.get(keeper)?.lateAt ?? -Infinity) < STUTTER_MS;
-    const laggard = known.laggards.getOrInsert(keeper, { lateAt, caughtUpAt: 0, state: null });
-    const isFollowed = laggard.state !== null;
-    Object.assign(laggard, { lateAt, caughtUpAt: Infinity, state: 'late' });
-    if (!isFollowed) this.#follow(network, keeper, laggard);
-    if (!isAgain) return;
-    known.stutterer ??= keeper;
-    this.#parts.keepers.isRecruiting(network);
-  }
-
-  /** Finds out when a keeper that no flush waits for has the writes so far. */
-  #follow(network: string, keeper: string, laggard: Laggard): void {
+  /** Watches a holder until it has the writes so far, also if flushes go on without it. */
+  #follow(network: string, holder: string, known: Lags): void {
+    if (known.byHolder.has(holder)) return;
     const { attachments, clock, life } = this.#state;
-    laggard.state ??= 'asked';
-    let limit = life.after(KEEPER_MS + this.#distanceMs(network), () => {
-      if (laggard.state === 'asked') this.#noteLate(network, keeper);
-      // Other members may still reach it, so that it is never declared failed.
-      limit = life.after(BEHIND_MS - KEEPER_MS, () => {
-        laggard.state = 'behind';
-        this.#parts.keepers.isRecruiting(network);
-      });
-    });
-    const catchUp: Confirmation = this.#parts.confirmations.create({
+    const { bulkSync, confirmations, router, silences } = this.#parts;
+    const lag: Lag = { stage: 'new' };
+    const since = clock.now();
+    let movedAt = since;
+    let wasPassedOver = false;
+    const isOver = (): boolean =>
+      this.#networks.get(network) !== known || known.byHolder.get(holder) !== lag;
+    const end = (): void => {
+      catchUp.stop();
+      known.byHolder.delete(holder);
+      life.after(0, () => confirmations.reconsider(network));
+    };
+    const catchUp: Confirmation = confirmations.create({
       network,
       scope: {},
-      members: () => [keeper],
+      members: () => [holder],
       onProgress: () => {
-        const hasAnswered = catchUp.outcomes.has(keeper) || catchUp.hasExpiredAt(keeper);
-        if (!hasAnswered && attachments.isKeeper(network, keeper)) return;
+        const outcome = catchUp.outcomes.get(holder);
+        const isWhole = attachments.isMember(network, holder) || !this.lacksCopy(network, holder);
+        if (!attachments.isHolder(network, holder) || (outcome === 'holds' && isWhole))
+          return end();
+        if (outcome !== 'leaving' && !catchUp.hasExpiredAt(holder)) return;
+        lag.stage = 'stuck';
+        if (outcome === undefined) return;
         catchUp.stop();
-        limit.cancel();
-        laggard.caughtUpAt = Math.min(laggard.caughtUpAt, clock.now());
-        laggard.state = null;
+        life.after(RETRY_MS, end);
       },
-      onLeft: () => limit.cancel(),
+      onLeft: () => undefined,
+    });
+    known.byHolder.set(holder, lag);
+    silences.watch(holder, () => {
+      if (isOver()) return false;
+      const { stage } = lag;
+      const now = clock.now();
+      if (silences.isSilent(holder) || wasPassedOver) movedAt = now;
+      else if (bulkSync.isMoving(holder, since)) movedAt = Math.max(movedAt, bulkSync.chunkSentAt);
+      if (!catchUp.outcomes.has(holder))
+        movedAt = Math.max(movedAt, router.outboxes.of(network, holder).movedAt(since));
+      if (now - movedAt >= stuckMs(this.#state, holder)) lag.stage = 'stuck';
+      else if (stage === 'new' && now - since >= KEEPER_MS + distanceMs(this.#state, holder))
+        lag.stage = 'late';
+      const isPassedOver = this.isPassedOver(network, holder);
+      if (lag.stage !== stage || isPassedOver !== wasPassedOver) confirmations.reconsider(network);
+      wasPassedOver = isPassedOver;
+      return lag.stage !== 'stuck';
     });
     catchUp.start();
+    if (silences.isSilent(holder)) life.after(0, () => confirmations.reconsider(network));
   }
 }

@@ -15,7 +15,7 @@ import { runSteps, wait, waitForEach } from '../steps.ts';
 import type { Confirmations } from './confirmations.ts';
 import type { LatestWrite } from './latest-writes.ts';
 import { LatestWrites } from './latest-writes.ts';
-import { KEEPER_MS, PROBATION_MS } from './keeper-waits.ts';
+import { KEEPER_MS, PROBATION_MS } from './silences.ts';
 
 /*
  * Makes a flush of lasting writes wait until one tables file has them. That is this node's own file, which syncs while
@@ -58,6 +58,8 @@ export interface SaveTask {
   readonly coversAll: boolean;
   /** Whether the caller has chosen to go on without a member. Unless it asks for `durable`, that includes the file. */
   readonly isSkipped: (name: string) => boolean;
+  /** Whether the flush still waits for a keeper to have the writes. Its file's half second begins after that. */
+  readonly isCatchingUp: (name: string) => boolean;
   /** Called when `Saving.outcome` may have changed. */
   readonly onNews: () => void;
 }
@@ -146,6 +148,11 @@ export class Saving {
     return older.length === 0 ? NO_FILE : `the file of ${listed(older)} ${NO_ANSWER}`;
   }
 
+  /** Whether it fails only because no holder has a file. */
+  get lacksFile(): boolean {
+    return this.outcome === NO_FILE;
+  }
+
   /** Says what it waits for. */
   get reason(): string {
     const open = this.#candidates().filter((name) => this.#answers.get(name) !== 'failed');
@@ -200,7 +207,10 @@ export class Saving {
 
   /** Asks one more file, and once more those that could not say yet. */
   #step(pauseMs: number): void {
-    const keepersMs = Math.ceil((this.#keepersEndAt ?? 0) - this.#parts.state.clock.now());
+    const now = this.#parts.state.clock.now();
+    if (this.#candidates().some(this.#task.isCatchingUp))
+      this.#keepersEndAt = now + pauseMs + KEEPER_MS;
+    const keepersMs = Math.ceil((this.#keepersEndAt ?? 0) - now);
     const delayMs = keepersMs > 0 ? Math.min(pauseMs, keepersMs) : pauseMs;
     this.#stepAfter(delayMs, Math.min(2 * pauseMs, MAX_PAUSE_MS));
     if (keepersMs <= 0) this.#giveUpKeepers();

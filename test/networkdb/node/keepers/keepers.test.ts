@@ -39,13 +39,15 @@ test('a keeper is in `holders`, but in no list of peers, and its program sees no
 });
 
 // @shows copies-3
-test('a frozen keeper delays one flush by half a second, and no other', async () => {
-  await withTenant(async (_, [, keeper], held) => {
+test('a frozen keeper delays one flush by half a second, and another host gets the writes', async () => {
+  await withTenant(async (_, [, keeper, standIn], held) => {
     keeper.pause(3_000);
     const tookMs: number[] = [];
     for (const value of ['a', 'b', 'c']) {
       policies(held).set('egress', value);
-      tookMs.push(Math.round((await held.flush()).tookMs / 100) * 100);
+      const result = await held.flush();
+      assert.deepEqual(result.holders, [standIn.name]);
+      tookMs.push(Math.floor(result.tookMs / 100) * 100);
     }
     assert.deepEqual(tookMs, [500, 0, 0]);
   });
@@ -282,6 +284,30 @@ test('a keeper that runs out of room gives its copy to another, without a warnin
     [{}, { limits: { maxEntries: 20 } }],
   );
 });
+
+for (const limits of [{ maxEntries: 100 }, { maxBytes: 100_000 }])
+  slow(
+    `a second copy makes way for the keeper's own network at ${Object.keys(limits).join()}`,
+    async () => {
+      await withTenant(
+        async (world, [, keeper, peer, next], held, warnings) => {
+          for (let at = 0; at < 30; at += 1) policies(held).set(`${at}`, 'v'.repeat(400));
+          assert.deepEqual((await held.flush()).holders, [keeper.name]);
+          const [own, other] = [
+            await keeper.db.joinNetwork('own'),
+            await peer.db.joinNetwork('own'),
+          ];
+          await world.sleep(1_000);
+          const writer = 'maxEntries' in limits ? other : own;
+          for (let at = 0; at < 80; at += 1) policies(writer).set(`${at}`, 'v'.repeat(1_150));
+          await writer.flush({ timeoutMs: 1_000 });
+          await world.sleep(10_000);
+          assert.deepEqual([policies(own).size, keepersIn(world), warnings], [80, [next.name], []]);
+        },
+        [{}, { limits }, { limits }],
+      );
+    },
+  );
 
 test('a keeper without a file stops quietly after the member that has one', async () => {
   await withTenant(

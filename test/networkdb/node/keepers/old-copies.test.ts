@@ -90,6 +90,7 @@ test('a joiner warns of the file of a keeper that had crashed, while the later h
     await world.sleep(20_000);
     policies(held).delete('ingress');
     await held.flush();
+    assert.deepEqual(warnings.splice(0), ['WARN_ONE_COPY']);
     await member.stop();
     const again = await world.restart(keeper, { join: false });
     again.db.on('warning', ({ code }) => warnings.push(code));
