@@ -79,7 +79,7 @@ test('if the saver has no room for a network, its flush and its stop name the li
   await simulate({ nodes: 0 }, async (world) => {
     const processes = await startAll(world, new MemoryFiles(), { limits: { maxEntries: 10 } });
     const [, { network, node }] = processes;
-    for (const { settings } of processes.slice(0, 2))
+    for (const { settings } of processes)
       for (let at = 0; at < 8; at += 1) settings.set(`key-${at}`, 'on');
     const error = { code: 'ERR_FILE', message: /n1.*limits\.maxEntries/ };
     await assert.rejects(network.flush(), error);
