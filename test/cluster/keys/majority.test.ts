@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';
 import { admits } from '../../support/admits.ts';
-import { seedsUpTo, slow } from '../../support/slow.ts';
+import { firstAndLast, seedsUpTo, slow } from '../../support/slow.ts';
 
 /* A revocation needs a majority, however it is ordered. */
 
@@ -138,11 +138,11 @@ async function spawnBeside(world: World, side: SimNode[]): Promise<SimNode> {
 }
 
 slow('no number of newcomers gives a half or the smaller side a majority', async () => {
-  for (const [nodes, few, newcomers] of [
+  for (const [nodes, few, newcomers] of firstAndLast([
     [2, 1, 1],
     [4, 2, 1],
     [3, 1, 4],
-  ] as const)
+  ] as const))
     for (const [beforeMs, afterMs] of [
       [0, 0],
       [NOTICED_MS, 0],
