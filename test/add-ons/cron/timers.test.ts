@@ -179,7 +179,7 @@ slow('a draining member hands its task over, and misses no run', async () => {
 });
 
 for (const timer of ['cron', 'interval'] as const) {
-  void (timer === 'cron' ? test : slow)(
+  slow(
     `draining members run a task that nobody else schedules, until one does: ${timer}`,
     async () => {
       await simulate({ seed: 1, nodes: 3 }, async (world) => {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import type { Observable } from 'rxjs';
 
@@ -208,7 +209,7 @@ slow("a Nest server keeps its share when clients take only its streams' first va
   });
 });
 
-slow('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
+test('a closing Nest server waits for an Observable, and gives up on an endless one', async () => {
   const rxjs = await import('rxjs');
   const { defer, NEVER } = rxjs;
   await play(2, async ({ ask, client, serve, world }) => {

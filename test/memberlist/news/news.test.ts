@@ -1,6 +1,5 @@
 // One member tells a start, a drain, a stop or a kill to all others, and they do not gossip it.
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 
 import type { Network } from '../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
@@ -91,13 +90,9 @@ class Service {
   }
 }
 
-for (const [declare, size] of [
-  [test, 18],
-  [slow, 32],
-  [slow, smallOr(70, 200)],
-] as const) {
+for (const size of [18, 32, smallOr(70, 200)]) {
   // @shows saving-3
-  void declare(`a start and a stop cost each of ${size} members a few packets`, async () => {
+  slow(`a start and a stop cost each of ${size} members a few packets`, async () => {
     await simulate({}, async (world) => {
       const service = await new Service(world).grow(size);
       const start = await service.costOf(() => service.start());
@@ -108,7 +103,7 @@ for (const [declare, size] of [
   });
 
   // @shows saving-3
-  void declare(`a kill costs each of ${size} members a few packets`, async () => {
+  slow(`a kill costs each of ${size} members a few packets`, async () => {
     await simulate({ nodes: size, seed: 2 }, async (world) => {
       await world.sleep(2_000);
       world.nodes[5]!.crash();
