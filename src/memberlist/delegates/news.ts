@@ -2,8 +2,8 @@ import type { MemberRecord } from '../members/member.ts';
 
 /** What becomes of a piece of news that waits to be gossiped. */
 export interface Outcome {
-  /** Gossips it after all. @param missing - the members that have not acknowledged it */
-  gossip(missing: readonly string[]): void;
+  /** Gossips it after all. */
+  gossip(): void;
   /** Called instead if all members have it, or newer news has replaced it. */
   readonly done?: (() => void) | undefined;
 }

@@ -118,7 +118,7 @@ export class NewsTeller {
       const end = (): void => {
         const outcome = this.#undecided.get(key);
         this.cancel(key);
-        outcome?.gossip([]);
+        outcome?.gossip();
       };
       this.#holds.set(key, this.#context.ports.clock.schedule(waitMs, end));
       this.count();
@@ -297,7 +297,7 @@ export class NewsTeller {
       if (this.#undecided.get(piece.key) !== piece) continue;
       this.#undecided.delete(piece.key);
       if (isKnown) piece.done?.();
-      else piece.gossip(missing);
+      else piece.gossip();
     }
   }
 

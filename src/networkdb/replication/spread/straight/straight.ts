@@ -13,6 +13,7 @@ import {
   wrapGossip,
 } from '../../../../codec/index.ts';
 import { utf8Length } from '../../../../runtime/index.ts';
+import type { PerNetwork } from '../../../network-states.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
@@ -99,6 +100,8 @@ export class StraightPackets {
   readonly #digests: Digests;
   readonly #requests: Requests;
   readonly #ownMark: number;
+  /** When nobody had named one of our packets in the end. Reset by the next one that is named. */
+  readonly #unheardAt: PerNetwork<Map<Keyspace, number>>;
   #lossAt = -Infinity;
   /** It starts at random. If two writers use one id at a time, only the mending of those packets suffers. */
   #lastId: number;
@@ -116,6 +119,7 @@ export class StraightPackets {
       const from = state.localName;
       this.#post([member], encodeStraightPacket({ kind: STRAIGHT_KIND[kind], from, writer }));
     });
+    this.#unheardAt = state.networks.untilLeave(() => new Map<Keyspace, number>());
     this.#recent = new RecentPackets(state);
     this.#requests = new Requests(state, audiences, (...request) => this.#request(...request));
     this.#digests = new Digests(state, {
@@ -123,7 +127,7 @@ export class StraightPackets {
       send: (...digest) => this.#sendDigest(...digest),
       unheard: ({ keyspace }, writes) => {
         if (!this.#holds(keyspace)) return;
-        this.#recent.trafficOf(keyspace).unheardAt = state.clock.now();
+        this.#unheardAt.of(networkOf(keyspace)).set(keyspace, state.clock.now());
         onUnheard(writes);
       },
     });
@@ -140,7 +144,7 @@ export class StraightPackets {
 
   /** Whether our packets to a keyspace probably get nowhere. */
   isUnheard(keyspace: Keyspace): boolean {
-    const { unheardAt } = this.#recent.trafficOf(keyspace);
+    const unheardAt = this.#unheardAt.get(networkOf(keyspace))?.get(keyspace) ?? -Infinity;
     return this.#state.clock.now() - unheardAt < UNHEARD_MS || this.deafness.isRecent;
   }
 
@@ -259,7 +263,7 @@ export class StraightPackets {
     else if (packet.writer !== namer) {
       this.#digests.named(packet);
       if (packet.writer === this.#state.localName)
-        this.#recent.trafficOf(keyspace).unheardAt = -Infinity;
+        this.#unheardAt.get(networkOf(keyspace))?.delete(keyspace);
     }
     return packet;
   }
