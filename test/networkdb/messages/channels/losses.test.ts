@@ -21,9 +21,9 @@ test('a member that counted as failed during a first message hears of it on retu
     for (const { lost } of [a!, b!, c!]) lost.length = 0;
     await a!.channel.publish('during');
     world.heal();
-    await world.until(() => c!.lost.some(({ from }) => from === 'n1') && a!.lost.length > 0, {
-      withinMs: 120_000,
-    });
+    const hasHeard = (): boolean =>
+      c!.lost.some(({ from }) => from === 'n1') && a!.lost.length > 1 && b!.lost.length > 0;
+    await world.until(hasHeard, { withinMs: 120_000 });
     // n3 has counted the others as failed too, so each of them reports that it was away.
     assert.deepEqual(
       [a!.lost, b!.lost],

@@ -40,7 +40,7 @@ import { MAX_REQUESTED, Requests } from './requests.ts';
  *
  * So a write costs each member one packet, or two if it stands alone. The naming comes by another path than the packet,
  * which covers a cut path, a member that the writer has not heard of, and a writer that dies halfway. A member that had
- * to ask names the packet in turn, and is sent that writer's next ones (`followers.ts`). Two cases need links: a writer
+ * to ask is sent that writer's next ones (`followers.ts`). Two cases need links: a writer
  * whose packets nobody names, and a member that no packet reaches (`deafness.ts`).
  */
 
@@ -84,6 +84,11 @@ const UNHEARD_MS = 10_000;
 /** A packet is sent on request at most this often for each member, so that no request is answered without end. */
 const ANSWERS_PER_MEMBER = 4;
 
+/** Among more peers than this, a member does not name what it had to ask for: too many would, all at once. */
+const MAX_CHAIN = 16;
+
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
 /** 30 bits, which V8 keeps without an allocation. */
 const ID_MASK = 0x3fff_ffff;
 
@@ -105,7 +110,6 @@ export class StraightPackets {
   #lossAt = -Infinity;
   /** It starts at random. If two writers use one id at a time, only the mending of those packets suffers. */
   #lastId: number;
-  /** The members take turns as deputies, so that a writer that reaches only a few soon finds one of them. */
   #deputyTurn: number;
 
   constructor(state: Context, audiences: Audiences, onUnheard: OnUnheard) {
@@ -215,7 +219,8 @@ export class StraightPackets {
     if (!this.isLossy) return;
     this.followers.follow(from, source);
     // Members that only this node reaches may lack it too. Among nodes that forget it soon, that could go on for ever.
-    if (!this.#recent.isCrowded) this.#digests.take(packet, 0);
+    if (this.#audiences.of(keyspace).peers.length <= MAX_CHAIN && !this.#recent.isCrowded)
+      this.#digests.take(packet, 0);
   }
 
   #passOn({ body, keyspace }: RecentPacket, followers: readonly string[]): void {
@@ -275,7 +280,7 @@ export class StraightPackets {
     this.#post([member], this.#encode(STRAIGHT_KIND.request, keyspace, ids));
   }
 
-  /** Sends the packets that a holder of their keyspace asks for. */
+  /** Sends the packets that a holder of their keyspace asks for. Others may lack them too, so they are named again. */
   #answer({ from, ids, keyspace }: StraightPacket): void {
     const { counters, pacer } = this.#state;
     const { peers } = this.#audiences.of(keyspace);
@@ -289,6 +294,8 @@ export class StraightPackets {
       packet.answerCount += 1;
       counters.add('tables.sent.answers');
       this.#postWrites([from], wrapGossip(GOSSIP_TYPE.straight, packet.body));
+      const isOwn = packet.writer === this.#state.localName;
+      if (!isOwn && packet.namedCount < this.#wantedCount()) this.#digests.take(packet, 1);
     }
   }
 
@@ -312,10 +319,15 @@ export class StraightPackets {
     return ids;
   }
 
-  /** The next two members, if possible no suspects. */
+  /**
+   * Two members, if possible no suspects. Steps of the golden ratio reach all of a few members sooner than chance would,
+   * and scatter among many, whose neighbours by name often share a fate.
+   */
   #chooseDeputies(peers: readonly string[]): string[] {
-    const first = (this.#deputyTurn += 2) % peers.length;
-    const drawn = [...peers.slice(first, first + 4), ...peers.slice(0, Math.min(first, 4))];
+    const turn = (this.#deputyTurn += 2);
+    const at = (step: number): number =>
+      Math.floor((((turn + step) * GOLDEN_RATIO) % 1) * peers.length);
+    const drawn = [...new Set([0, 1, 2, 3].flatMap((step) => peers[at(step)] ?? []))];
     const sound = drawn.filter((name) => !this.#state.membership.isSuspect(name));
     return (sound.length > 0 ? sound : drawn).slice(0, 2);
   }
