@@ -57,6 +57,11 @@ export class Audiences {
   }
 }
 
+/** The first and the last of some members. Of `peers`, those are this node's neighbours by name. */
+export function endsOf(members: readonly string[]): string[] {
+  return members.filter((_, at) => at === 0 || at === members.length - 1);
+}
+
 function build(
   state: Context,
   keyspace: Keyspace,

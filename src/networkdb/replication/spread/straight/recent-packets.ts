@@ -38,6 +38,8 @@ export class RecentPackets {
   /** Oldest first. */
   readonly #order: RecentPacket[] = [];
   #sweepAt = -Infinity;
+  /** How many of them this node has asked for, or was asked for. */
+  #lostCount = 0;
 
   constructor(state: Uses<'clock' | 'options'>) {
     this.#state = state;
@@ -46,6 +48,16 @@ export class RecentPackets {
   /** Whether packets come so fast that some may be forgotten while others still name them. */
   get isCrowded(): boolean {
     return this.#order.length > MAX_RECENT_PACKETS / 2;
+  }
+
+  /** Estimates the share of packets that are lost. After only a few packets, it errs on the high side. */
+  get lostShare(): number {
+    return (this.#lostCount + 1) / (this.#order.length + 2);
+  }
+
+  countAnswer(packet: RecentPacket): void {
+    if (!wasLost(packet)) this.#lostCount += 1;
+    packet.answerCount += 1;
   }
 
   get(id: number): RecentPacket | undefined {
@@ -62,6 +74,7 @@ export class RecentPackets {
     const packet = { id, keyspace, writer, at, isLate, body, namedCount: 0, answerCount: 0 };
     this.#byId.set(id, packet);
     this.#order.push(packet);
+    if (isLate) this.#lostCount += 1;
     return packet;
   }
 
@@ -91,6 +104,11 @@ export class RecentPackets {
     for (const packet of this.#order.splice(0, count)) {
       this.#byId.delete(packet.id);
       packet.body = NO_BYTES;
+      if (wasLost(packet)) this.#lostCount -= 1;
     }
   }
+}
+
+function wasLost({ answerCount, isLate }: RecentPacket): boolean {
+  return isLate || answerCount > 0;
 }

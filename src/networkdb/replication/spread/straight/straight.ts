@@ -13,7 +13,6 @@ import {
   wrapGossip,
 } from '../../../../codec/index.ts';
 import { utf8Length } from '../../../../runtime/index.ts';
-import type { PerNetwork } from '../../../network-states.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
@@ -72,14 +71,14 @@ export interface Polls {
 const NAMED = 3;
 const NAMED_UNDER_LOSS = 8;
 
-/** Under loss, a packet must be named this many times `retransmitMult`. At 30 %, one member in 4,500 misses it all. */
+/** Under loss, a packet is named so often that only this share of the members misses it all, and at least twice. */
+const MISSED_SHARE = 0.000_1;
+
+/** The most namings, as a multiple of `retransmitMult`. At 30 % loss, one member in 4,500 misses them all. */
 const NAMINGS_UNDER_LOSS = 1.5;
 
 /** Packets count as being lost for this long after a request. */
 const LOSSY_MS = 30_000;
-
-/** After a packet that nobody has named, our packets count as unheard for this long, or until one is named. */
-const UNHEARD_MS = 10_000;
 
 /** A packet is sent on request at most this often for each member, so that no request is answered without end. */
 const ANSWERS_PER_MEMBER = 4;
@@ -105,8 +104,8 @@ export class StraightPackets {
   readonly #digests: Digests;
   readonly #requests: Requests;
   readonly #ownMark: number;
-  /** When nobody had named one of our packets in the end. Reset by the next one that is named. */
-  readonly #unheardAt: PerNetwork<Map<Keyspace, number>>;
+  /** The audiences of which nobody has named one of our packets in the end, and none since. */
+  readonly #unheard = new WeakSet<Audience>();
   #lossAt = -Infinity;
   /** It starts at random. If two writers use one id at a time, only the mending of those packets suffers. */
   #lastId: number;
@@ -123,7 +122,6 @@ export class StraightPackets {
       const from = state.localName;
       this.#post([member], encodeStraightPacket({ kind: STRAIGHT_KIND[kind], from, writer }));
     });
-    this.#unheardAt = state.networks.untilLeave(() => new Map<Keyspace, number>());
     this.#recent = new RecentPackets(state);
     this.#requests = new Requests(state, audiences, (...request) => this.#request(...request));
     this.#digests = new Digests(state, {
@@ -131,7 +129,7 @@ export class StraightPackets {
       send: (...digest) => this.#sendDigest(...digest),
       unheard: ({ keyspace }, writes) => {
         if (!this.#holds(keyspace)) return;
-        this.#unheardAt.of(networkOf(keyspace)).set(keyspace, state.clock.now());
+        this.#unheard.add(audiences.of(keyspace));
         onUnheard(writes);
       },
     });
@@ -146,10 +144,9 @@ export class StraightPackets {
     this.#lossAt = this.#state.clock.now();
   }
 
-  /** Whether our packets to a keyspace probably get nowhere. */
-  isUnheard(keyspace: Keyspace): boolean {
-    const unheardAt = this.#unheardAt.get(networkOf(keyspace))?.get(keyspace) ?? -Infinity;
-    return this.#state.clock.now() - unheardAt < UNHEARD_MS || this.deafness.isRecent;
+  /** Whether our packets probably get nowhere. */
+  isUnheard(audience: Audience): boolean {
+    return this.#unheard.has(audience) || this.deafness.isRecent;
   }
 
   /** The room for writes in one packet. */
@@ -180,7 +177,7 @@ export class StraightPackets {
     const body = decodeGossip(message).data;
     const packet = this.#recent.add({ id, keyspace, writer: localName, body }, false);
     // While our packets are unheard, the router puts these writes on links too.
-    if (deputies.length === 0 || this.isUnheard(keyspace)) return;
+    if (deputies.length === 0 || this.isUnheard(audience)) return;
     const roundTripMs = Math.max(...deputies.map((name) => membership.pings.roundTripMsTo(name)));
     this.#digests.take(packet, WRITER, { roundTripMs, writes: locations });
   }
@@ -268,7 +265,7 @@ export class StraightPackets {
     else if (packet.writer !== namer) {
       this.#digests.named(packet);
       if (packet.writer === this.#state.localName)
-        this.#unheardAt.get(networkOf(keyspace))?.delete(keyspace);
+        this.#unheard.delete(this.#audiences.of(keyspace));
     }
     return packet;
   }
@@ -291,7 +288,7 @@ export class StraightPackets {
       if (packet?.keyspace !== keyspace) continue;
       if (packet.answerCount >= ANSWERS_PER_MEMBER * peers.length) continue;
       if (!pacer.hasSpareCredit() || !pacer.hasRoomFor([from])) return;
-      packet.answerCount += 1;
+      this.#recent.countAnswer(packet);
       counters.add('tables.sent.answers');
       this.#postWrites([from], wrapGossip(GOSSIP_TYPE.straight, packet.body));
       const isOwn = packet.writer === this.#state.localName;
@@ -333,7 +330,10 @@ export class StraightPackets {
   }
 
   #wantedCount(): number {
-    return this.isLossy ? Math.ceil(NAMINGS_UNDER_LOSS * this.#state.options.retransmitMult) : 1;
+    if (!this.isLossy) return 1;
+    const needed = Math.ceil(Math.log(MISSED_SHARE) / Math.log(this.#recent.lostShare)) - 1;
+    const most = Math.ceil(NAMINGS_UNDER_LOSS * this.#state.options.retransmitMult);
+    return Math.min(Math.max(2, needed), most);
   }
 
   /** It may be this node. A new member asks for the packets from before its join, which is no sign of loss. */

@@ -2,6 +2,7 @@ import type { DirectPacket } from '../../../../codec/index.ts';
 import { encodeDirectPacket, NO_BYTES } from '../../../../codec/index.ts';
 import type { Uses } from '../../../replica/context.ts';
 import type { Audience } from '../audience.ts';
+import { endsOf } from '../audience.ts';
 
 /*
  * A member of 2.0 spreads its writes in two ways, and counts on this node in both. In a large network it gossips them
@@ -20,7 +21,7 @@ export function ringNeighbours(audience: Audience, localName: string): readonly 
     });
     const at = byZone.indexOf(localName);
     const ring = allCurrent ? [...byZone.slice(at + 1), ...byZone.slice(0, at)] : peers;
-    return ring.filter((_, place) => place === 0 || place === ring.length - 1);
+    return endsOf(ring);
   });
 }
 

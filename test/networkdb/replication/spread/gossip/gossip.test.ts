@@ -54,6 +54,21 @@ for (const { members, options, most } of [
   );
 }
 
+slow('gossip reaches the member after its writer, although the path between them is cut', () => {
+  const cluster = new FakeCluster({ features: 'go', tables: OFF });
+  const nodes = cluster.startOn('prod', NAMES.slice(0, 5));
+  const real = cluster.packet.bind(cluster);
+  cluster.packet = (from, to, bytes) => {
+    if (from.localName !== 'a' || to !== 'b') real(from, to, bytes);
+  };
+  for (let count = 1; count <= 100; count += 1) {
+    nodes[0]?.engine.writer.create(at(`k${count}`), encode('v'));
+    cluster.clock.runFor(100);
+    assert.ok(nodes.every((node) => entries(node) === count));
+  }
+  killAll(nodes);
+});
+
 slow('a write arrives although all packets of its first second are lost', () => {
   const cluster = new FakeCluster({ links: false, tables: OFF });
   const nodes = cluster.startOn('prod', MANY);

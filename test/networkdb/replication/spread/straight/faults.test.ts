@@ -135,6 +135,7 @@ test('a writer whose packets get nowhere takes links, and only for as long', () 
   for (const mostMs of [1_500, 20]) {
     scene.write(scene.writer);
     atMost(scene.msUntilAll(), mostMs, 'ms');
+    scene.cluster.clock.runFor(30_000);
   }
   scene.isLost = () => false;
   scene.write(scene.writer);
@@ -184,6 +185,20 @@ slow('a write to each of many networks gets past a cut path', () => {
   scene.isLost = (from, to) => from === 'n10' && to === 'n13';
   for (const name of networks) scene.write(scene.writer, name);
   atMost(scene.msUntilAll(), 500, 'ms');
+});
+
+slow('slight loss adds few digests to the writes of many networks', () => {
+  using scene = start(8, { links: false, loss: 0.01 });
+  const networks = Array.from({ length: 80 }, (_, at) => `tenant-${at}`);
+  for (const { engine } of scene.nodes) for (const name of networks) engine.joinNetwork(name);
+  scene.cluster.clock.runFor(20_000);
+  scene.packetCount = 0;
+  for (let round = 0; round < 2; round += 1) {
+    for (const name of networks) scene.write(scene.writer, name);
+    scene.cluster.clock.runFor(3_000);
+  }
+  assert.equal(scene.msUntilAll(), 0);
+  atMost(scene.packetCount / 160 / 7, 4, 'packets for each member and write');
 });
 
 slow('forwarders take a write whose packets would exceed the burst that the rate allows', () => {
