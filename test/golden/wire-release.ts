@@ -214,7 +214,7 @@ function addExtensions(add: Add): void {
     ...attachment,
     wipedUpTo: date,
     isWipeUndone: true,
-    emptyAt: date,
+    oldestAt: date,
   });
   const nodes = [{ ...PUSH_PULL_NODES[0], replacedStartId: Uint8Array.of(9, 8, 7, 6) }];
   add('streamMessage', { type: 'pushPull', join: true, nodes, userState: new Uint8Array(0) });

@@ -5,7 +5,7 @@ import type { Member } from './member.ts';
 import type { Platform } from './platform.ts';
 import { HUB, OUTLASTED_MS, WORKER } from './platform.ts';
 
-/* A tenant's keeper is sick or away while its only member deletes an entry. The next join must not find that entry. */
+/* A tenant's keeper is sick or away while its only member deletes an entry, or wipes all. The next join must not find that entry. */
 
 /** The others declare a silent member failed within this time, and a join must wait no longer. */
 const FAILURE_MS = 30_000;
@@ -52,7 +52,7 @@ const ABSENCES: readonly ((scene: Scene) => Promise<Member>)[] = [
     world.partition([[member.node]]);
     await platform.end(member, 'crash');
     for (const { name, node } of members)
-      if (name === keeper.name || holders.includes(name)) node.pause(4_000);
+      if (name === keeper.name || holders.includes(name)) node.pause(9_000);
     await world.sleep(FAILURE_MS);
     const since = world.now;
     await platform.join([stranger], [tenant], 'absences');
@@ -87,6 +87,21 @@ const ABSENCES: readonly ((scene: Scene) => Promise<Member>)[] = [
     await platform.join(platform.replicasOf(HUB), platform.tenants);
     return back;
   },
+
+  /** The keeper has crashed, and returns with its file after a wipe and a restart of the wiper. */
+  async ({ keeper, member, platform, tenant }) => {
+    const { world } = platform;
+    await world.sleep(SAVE_MS);
+    platform.kill(keeper);
+    await world.sleep(FAILURE_MS);
+    platform.wipe(member, [tenant]);
+    await world.sleep(SAVE_MS);
+    await platform.restart(member, 0);
+    const back = await platform.revive(keeper);
+    await platform.join([back], [tenant], 'wipes');
+    if (back.service === HUB) await platform.join([back], platform.tenants);
+    return back;
+  },
 ];
 
 /** Plays one kind of absence with a new tenant. */
@@ -95,7 +110,7 @@ export async function missDeletes(platform: Platform, { ms }: Step, dice: Dice):
   const current = (): Member[] => platform.members.filter(({ release }) => release === TODAY);
   const isVisitor = ({ service }: Member): boolean => service !== HUB;
   // Without a file on every host, a power cut loses tables.
-  for (const absence of ABSENCES.slice(0, platform.members.every((it) => it.hasFile) ? 3 : 2)) {
+  for (const absence of ABSENCES.slice(0, platform.members.every((it) => it.hasFile) ? 4 : 2)) {
     while (current().filter(isVisitor).length < 3) await platform.start(WORKER, TODAY);
     const [member, tenant] = [dice.oneOf(current().filter(isVisitor)), platform.newName('missed')];
     await platform.join([member], [tenant]);

@@ -25,6 +25,8 @@ export interface ReadinessDelegate {
    * push/pull brought the news, all members that the peer lists as alive
    */
   onRejoin(witnesses: readonly string[]): void;
+  /** A stall of the event loop has ended. */
+  onStall(stallMs: number): void;
   /** A new process has taken the place of a member that neither left nor failed. */
   onReplaced(name: string): void;
   /** Whether a member has told the layer above that it leaves. It sends that news directly too, so it is rarely missed. */

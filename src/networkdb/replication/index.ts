@@ -40,3 +40,4 @@ export type { PeerSyncStats } from './sync/sync-stats.ts';
 export { OWN_LEAVE } from './spread/gossip/cluster-gossip.ts';
 export { chooseTimeUnit } from './v2/time-unit.ts';
 export { resendBesideRelease2 } from './spread/v2/blocked-packets.ts';
+export { isNeedless } from './sync/missed-members.ts';

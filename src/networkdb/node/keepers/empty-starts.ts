@@ -1,7 +1,7 @@
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
-import { hasEntryBefore, OldFiles } from '../readiness/old-files.ts';
+import { hasEntryBefore, oldestDate, OldFiles } from '../readiness/old-files.ts';
 import type { Agenda } from './agenda.ts';
 
 /*
@@ -10,9 +10,9 @@ import type { Agenda } from './agenda.ts';
  * joining again, and a keeper is old.
  */
 
-type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'store'>;
+type Context = Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'replica' | 'store'>;
 
-/** Watches the ready copies that have begun empty for entries from before that. */
+/** Watches the ready copies for entries that are older than all of theirs. */
 export class EmptyStarts {
   readonly #state: Context;
   readonly #agenda: Agenda;
@@ -32,32 +32,33 @@ export class EmptyStarts {
 
   /** Call this when a live lasting entry has been stored. */
   stored(own: OwnAttachment): void {
-    if (own.emptyAt !== undefined && this.#besideFile.has(own)) this.#agenda.soon(own.network);
+    if (own.readyAt !== null && this.#besideFile.has(own)) this.#agenda.soon(own.network);
   }
 
-  /** Whether a ready copy has entries from before its start. */
-  isOvertaken({ emptyAt, network, readyAt }: OwnAttachment): boolean {
-    return readyAt !== null && hasEntryBefore(this.#state, network, emptyAt);
+  /** Whether a ready copy has entries that are older than it has said. */
+  isOvertaken({ network, oldestAt = 0, readyAt }: OwnAttachment): boolean {
+    return readyAt !== null && oldestDate(this.#state, network) < oldestAt;
   }
 
   /** @returns `doubt` if the copy must no longer be ready, and `news` if its attachment has changed */
   review(own: OwnAttachment): 'doubt' | 'news' | null {
     const { attachments, replica } = this.#state;
     const { network } = own;
-    if (!this.isOvertaken(own)) {
-      if (!this.#besideFile.has(own)) return null;
-      const hasFile = (it: string): boolean =>
-        attachments.peer(it, network)?.savedCopy !== undefined;
-      if (!otherHolders(this.#state, network).some(hasFile)) this.#besideFile.delete(own);
+    const others = (): readonly string[] => otherHolders(this.#state, network);
+    const hasFile = (it: string): boolean => attachments.peer(it, network)?.savedCopy !== undefined;
+    if (this.#besideFile.has(own) && !others().some(hasFile)) this.#besideFile.delete(own);
+    if (!this.isOvertaken(own)) return null;
+    // A file's tombstones may arrive before its live entries.
+    if (this.#besideFile.has(own) && !hasEntryBefore(this.#state, network, own.oldestAt))
       return null;
-    }
     const files = new OldFiles(this.#state, { ...own, hasBeenReady: undefined });
     files.noteHolders();
-    const isVouchedFor = otherHolders(this.#state, network).some(
+    const isVouchedFor = others().some(
       (it) => attachments.isReady(network, it) && files.trusts(it),
     );
-    own.emptyAt = undefined;
-    if (files.oldness === undefined || isVouchedFor) return 'news';
+    const isOld = files.oldness !== undefined && hasEntryBefore(this.#state, network, own.oldestAt);
+    own.oldestAt = oldestDate(this.#state, network);
+    if (!isOld || isVouchedFor) return 'news';
     own.hasBeenReady = undefined;
     own.savedCopy = 'old';
     replica.fileMarks.setDoubt(network, 'old');

@@ -20,7 +20,7 @@ import type { Agenda } from './agenda.ts';
  *                                         └── a holder fails, and leaves ───▶ unwitnessed
  *                                             this side without a majority
  *
- * A stall alone does not make the others go on without a keeper. So if its holders then fail, it is unwitnessed too.
+ * A member that flushes during a short stall gets a stand-in. So a keeper that has then lost only one host is unwitnessed too.
  * A keeper without room for a write is `fetching` again, and goes. A keeper compares by a bulk sync, like a member. One request carries many networks.
  */
 
@@ -59,7 +59,7 @@ interface Attempt {
   readonly compared: Set<string>;
   readonly failed: Set<string>;
   readonly oldFiles: OldFiles;
-  /** Whether the keeper was live until a stall, and nobody has counted it as failed. */
+  /** Whether the keeper was live until a stall, and has not been away otherwise. */
   hasOnlyStalled: boolean;
   isSyncing: boolean;
   retryAt: number;
@@ -100,7 +100,7 @@ export class Freshness {
       attempt.isSyncing = true;
       this.#queues.getOrInsert(source, { waiting: [], isRunning: false }).waiting.push(own);
     } else if (keeps === 'old' && this.#isNobodySilent(own, attempt)) this.#set(own, 'live');
-    else if (keeps === 'old' && attempt.hasOnlyStalled && this.#hasFailedHolder(network))
+    else if (keeps === 'old' && attempt.hasOnlyStalled && this.#hasLostOneHost(network))
       this.#set(own, 'unwitnessed');
     else
       this.#agenda.after(
@@ -179,6 +179,11 @@ export class Freshness {
 
   #hasFailedHolder(network: string): boolean {
     return this.#parts.state.replica.failureReports.holders(network).length > 0;
+  }
+
+  #hasLostOneHost(network: string): boolean {
+    const holders = this.#parts.state.replica.failureReports.holders(network);
+    return new Set(holders.map(({ address }) => address.host)).size === 1;
   }
 
   #hasWitnessedHolder(network: string): boolean {
@@ -293,10 +298,9 @@ export class Freshness {
     const isOpen = own.keeps === 'fetching' || this.#hasFailedHolder(own.network);
     const isLive = wasLive && attachments.isReady(own.network, source);
     attempt.oldFiles.noteHolders();
-    if (isLive && attempt.oldFiles.trusts(source)) {
-      attempt.oldFiles.copied(source);
+    if (isLive && attempt.oldFiles.trusts(source))
       this.#set(own, isOpen && keeps === 'unwitnessed' ? keeps : 'live');
-    } else if (own.keeps === 'fetching' && (isLive || keeps === 'old')) {
+    else if (own.keeps === 'fetching' && (isLive || keeps === 'old')) {
       // A copy of a file that may be old is none of the files that ended last.
       if (savedCopy !== undefined && attempt.oldFiles.oldness !== undefined) {
         own.savedCopy = 'old';

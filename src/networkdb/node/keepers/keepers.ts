@@ -26,6 +26,7 @@ import { announce, beginKeeping, detach, dropCopy, leave } from './roles.ts';
 import { costOf, Room, sizeOf } from './room.ts';
 import { Surplus } from './surplus.ts';
 import {
+  deleteUpTo,
   hasEntryUpTo,
   hasRecentDeletes,
   isWiped,
@@ -33,6 +34,7 @@ import {
   noteWipe,
   stayingMembers,
 } from './wipes.ts';
+import { dateOfTime } from '../../store/table-clock.ts';
 import { isValidName } from '../../store/names.ts';
 import { OtherCopies } from './other-copies.ts';
 import { OtherFiles } from './other-files.ts';
@@ -54,7 +56,7 @@ import { OtherFiles } from './other-files.ts';
 type Parts = RoleParts &
   Pick<
     Replication,
-    'bulkSync' | 'keeperWaits' | 'links' | 'rounds' | 'router' | 'silences' | 'unknown'
+    'bulkSync' | 'keeperWaits' | 'links' | 'rounds' | 'router' | 'silences' | 'unknown' | 'writer'
   > & {
     readonly standings: Standings;
   };
@@ -64,8 +66,10 @@ type Parts = RoleParts &
  * avoids announcing a keeper, and is short enough to tell the members that ask a new one for its networks.
  */
 const REJOIN_MS = 100;
-/** A tick of the reaper that is this late shows a stall, in which flushes have gone on without this node. */
+/** In a stall of this length, flushes have gone on without this node. */
 const STALL_MS = 3_000;
+/** A stall up to this long remains one if the others have counted this node as failed meanwhile. */
+const SHORT_STALL_MS = 15_000;
 /** How soon a keeper's growth is weighed against its budget. */
 const GROWTH_MS = 100;
 /** A keeper without any entry goes after this long. */
@@ -104,7 +108,7 @@ export class Keepers implements KeeperHooks {
   /** By network: the members that were still there when this node forgot it. */
   readonly #forgotBeside = new Map<string, readonly string[]>();
   #hasMetCluster: 'no' | 'just now' | 'yes' = 'no';
-  #tickedAt = Infinity;
+  #shortStallAt = -Infinity;
 
   constructor(parts: Parts) {
     const { state } = parts;
@@ -356,18 +360,23 @@ export class Keepers implements KeeperHooks {
     else life.after(REJOIN_MS, () => membership.identity.afterNameCheck(wakeAll));
   }
 
-  /** Call this when this node may have missed writes. */
-  wasAway(how: 'stalled' | 'failed'): void {
-    const { attachments } = this.#parts.state;
-    for (const network of attachments.keptNetworks)
-      this.#freshness.wasAway(attachments.own(network) as OwnAttachment, how);
+  /** Call this when a stall of the event loop has ended. */
+  stalled(stallMs: number): void {
+    if (stallMs < STALL_MS) return;
+    const { clock, life } = this.#parts.state;
+    this.#shortStallAt = stallMs <= SHORT_STALL_MS ? clock.now() : -Infinity;
+    life.after(0, () => this.#wasAway('stalled'));
+  }
+
+  /** Call this when this node learns that the others had counted it as failed. */
+  countedAsFailed(): void {
+    const isForStall = this.#parts.state.clock.now() - this.#shortStallAt < SHORT_STALL_MS;
+    this.#wasAway(isForStall ? 'stalled' : 'failed');
   }
 
   /** Call this at each tick of the reaper. */
   tick(): void {
-    const { attachments, clock, nodes, options, replica } = this.#parts.state;
-    if (clock.now() - this.#tickedAt > options.reapPeriodMs + STALL_MS) this.wasAway('stalled');
-    this.#tickedAt = clock.now();
+    const { attachments, nodes, replica } = this.#parts.state;
     replica.failureReports.strikeOutlasted();
     this.otherFiles.tick();
     for (const network of this.#room.excess()) this.#agenda.soon(network);
@@ -407,6 +416,12 @@ export class Keepers implements KeeperHooks {
   get #mayAct(): boolean {
     const { life, membership } = this.#parts.state;
     return !life.hasLeft && !life.isClosed && !isNameHeld(membership);
+  }
+
+  #wasAway(how: 'stalled' | 'failed'): void {
+    const { attachments } = this.#parts.state;
+    for (const network of attachments.keptNetworks)
+      this.#freshness.wasAway(attachments.own(network) as OwnAttachment, how);
   }
 
   #dormant(): Set<string> {
@@ -461,6 +476,9 @@ export class Keepers implements KeeperHooks {
     const upTo = state.replica.wipes.upTo(own.network);
     if (upTo === undefined || own.hasBeenReady !== true) return false;
     if (!hasEntryUpTo(state, own.network, upTo)) return false;
+    // A member that has only come back since then was not cut off from the wipe. Its program has seen the entries, so it deletes them.
+    if (own.isFromFileAlone === true && dateOfTime(own.endedUpTo ?? 0) > dateOfTime(upTo))
+      state.slices.start(deleteUpTo(this.#parts, own, upTo));
     noteWipe(state, own, upTo, true);
     return true;
   }

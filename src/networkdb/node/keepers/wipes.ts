@@ -3,6 +3,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherMembers } from '../../replica/peers/sharing.ts';
+import type { Replication } from '../../replication/index.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import { LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
@@ -16,6 +17,9 @@ import { dateOfTime, isInMicroseconds } from '../../store/table-clock.ts';
  */
 
 type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'store'>;
+
+/** The cost of one delete, in the bytes by which the scheduler limits the work per turn. */
+const DELETE_BYTES = 512;
 
 /** Whether a member that forgets a network knows enough to wipe it, if it is the last. */
 export function mayWipe(
@@ -71,10 +75,33 @@ export function isWiped(state: Context, network: string): boolean {
 
 /** Whether this node has a lasting entry that is as old as a wipe. */
 export function hasEntryUpTo(state: Uses<'store'>, network: string, upTo: number): boolean {
-  return groupsOf(state, network).some(({ entries: [oldest] }) => {
-    if (oldest === undefined) return false;
-    return oldest.time <= (isInMicroseconds(oldest.time) ? upTo : dateOfTime(upTo));
-  });
+  return groupsOf(state, network).some(
+    ({ entries: [oldest] }) => oldest !== undefined && isUpTo(oldest, upTo),
+  );
+}
+
+/** Deletes the entries that are as old as a wipe, one in each step. */
+export function* deleteUpTo(
+  { state, writer }: Pick<Replication, 'state' | 'writer'>,
+  own: OwnAttachment,
+  upTo: number,
+): Generator<number, void> {
+  const { attachments, life, store } = state;
+  const tables = keyspacesFor(own.network, 'network').flatMap((keyspace) =>
+    store.snapshot({ keyspace }),
+  );
+  for (const { entries } of tables)
+    for (const entry of entries.range()) {
+      if (attachments.held(own.network) === undefined || life.hasLeft) return;
+      const isLatest = store.get(entry.keyspace, entry.table, entry.key) === entry;
+      if (isLatest && entry.isLive && isUpTo(entry, upTo))
+        writer.supersede(entry, entry, { isDeleted: true, value: '' });
+      yield DELETE_BYTES;
+    }
+}
+
+function isUpTo({ time }: StoredEntry, upTo: number): boolean {
+  return time <= (isInMicroseconds(time) ? upTo : dateOfTime(upTo));
 }
 
 /**

@@ -4,8 +4,7 @@ import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import type { ClusterGossip } from '../../replication/index.ts';
-import { startOfClocks } from '../../store/clocks.ts';
-import { keyspacesFor } from '../../store/keyspaces.ts';
+import { oldestDate } from './old-files.ts';
 
 /*
  * A member says in its attachment whether it holds lasting entries of the network, because nobody starts that network
@@ -28,7 +27,7 @@ type Context = Uses<
 
 type Holding = Pick<
   OwnAttachment,
-  'emptyAt' | 'file' | 'holdsLasting' | 'isWipeUndone' | 'savedCopy' | 'wipedUpTo'
+  'oldestAt' | 'file' | 'holdsLasting' | 'isWipeUndone' | 'savedCopy' | 'wipedUpTo'
 >;
 
 /** That this node has just begun to hold lasting entries of a network. */
@@ -59,20 +58,19 @@ export class Holdings {
 
   /** A joiner counts the entries that it is about to get, because their sender may leave before later news has spread. */
   atJoin(network: string): Holding {
-    const { attachments, clock, replica, store } = this.#state;
+    const { attachments, replica } = this.#state;
     const holdsLasting =
       replica.liveLasting(network) > 0 ||
       [...attachments.peers()].some(
         (it) => attachments.peer(it, network)?.holdsLasting === true && replica.nodes.isActive(it),
       );
     if (holdsLasting) this.#held.add(network);
-    const isEmpty = store.sizeOf(keyspacesFor(network, 'network')) === 0;
     const wipe = replica.wipes.of(network);
     return {
       holdsLasting,
       file: replica.file,
       savedCopy: replica.savedCopyOf(network),
-      emptyAt: isEmpty ? startOfClocks(clock) : attachments.own(network)?.emptyAt,
+      oldestAt: oldestDate(this.#state, network),
       // A holder that has missed the wipe must hear of it before it sends its entries.
       wipedUpTo: wipe?.upTo,
       isWipeUndone: wipe?.isUndone,

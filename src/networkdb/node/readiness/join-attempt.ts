@@ -24,6 +24,7 @@ import {
   hasReadyMember,
   holdersBeyond,
   isSmallerSide,
+  suspectBeyond,
 } from './kept-copies.ts';
 
 /*
@@ -65,6 +66,8 @@ export class JoinAttempt {
   #awaitsSeeds = false;
   /** Set from when only keepers on the smaller side vouch for the copy, until the holders beyond have answered. */
   #awaitsLargerSide = false;
+  /** A holder on that side that is not failed yet. It counts until the next retry, because the sides are counted after its failure. */
+  #suspect: string | undefined;
 
   constructor(parts: StandingParts, join: Join, need: Need) {
     const { clock, membership } = parts.state;
@@ -124,6 +127,7 @@ export class JoinAttempt {
   /** Counts a second of waiting. */
   retry(): void {
     this.tables.retry();
+    this.#suspect = undefined;
     if (this.#mayHaveOldCopy) this.#smallerSide.noteSilentHosts(this.#company());
     const obstacle = this.#probe();
     const cause = obstacle?.cause;
@@ -158,6 +162,7 @@ export class JoinAttempt {
   #noteSide(): void {
     const { state } = this.#parts;
     const { network } = this.#own;
+    if (!this.tables.isFromMember) this.#suspect ??= suspectBeyond(state, network);
     if (!this.#awaitsLargerSide) {
       const isKept = this.#mayHaveOldCopy && !this.tables.isFromMember;
       const isBeyond = isKept && holdersBeyond(state, network).length > 0;
@@ -197,6 +202,11 @@ export class JoinAttempt {
     if (!this.#mayHaveOldCopy) return null;
     if (this.#oldness !== undefined)
       return longestSeedWait(this.blockers, { ...this.#patience(), hasSavedCopy: true });
+    if (this.#suspect !== undefined && !this.tables.isFromMember)
+      return {
+        cause: 'tables',
+        text: `${this.#suspect} is silent, and may be on the larger side of a partition`,
+      };
     return this.#smallerSide.obstacle(this.#company(), this.#patience());
   }
 

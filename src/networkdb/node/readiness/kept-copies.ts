@@ -58,6 +58,16 @@ export function holdersBeyond(state: Context, network: string): FailedHolder[] {
   return holders.length > 0 && hasReadyMember(state, network) ? [] : holders;
 }
 
+/** A holder that is on that side, but not yet declared failed. */
+export function suspectBeyond(state: Context, network: string): string | undefined {
+  const suspects = otherHolders(state, network).filter((it) =>
+    isSuspectedHere(state.membership, it),
+  );
+  if (suspects.length === 0) return undefined;
+  const { hosts } = otherSide(state);
+  return suspects.find((it) => hosts.has(it));
+}
+
 export function hasReadyMember(state: Context, network: string): boolean {
   return otherMembers(state, network).some((it) => state.attachments.isReady(network, it));
 }

@@ -3,6 +3,8 @@ import type { Uses } from '../../replica/context.ts';
 import type { Attachment, OwnAttachment } from '../../replica/peers/attachments.ts';
 import { runsRelease3 } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
+import { startOfClocks } from '../../store/clocks.ts';
+import type { OwnerGroup } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import { dateOfTime } from '../../store/table-clock.ts';
 
@@ -12,8 +14,9 @@ import { dateOfTime } from '../../store/table-clock.ts';
  * one that it has copied. The doubt ends when the files that ended last are here: one that ended alone, or two that
  * each ended beside at most one other, and so on.
  *
- * A ready holder ends it too, unless its copy has begun empty after the files' entries were written. It then knows
- * nothing of the other files. So each copy says when it was empty, and passes that date on to those that are made of it.
+ * A ready holder ends it too. But a network may have started empty while the files' hosts were down, and such a copy
+ * knows nothing of them. So each holder says how far back its entries go, and does not count if a live entry from before
+ * that has outlasted the merge.
  */
 
 type Context = Uses<'attachments' | 'localName' | 'nodes' | 'replica' | 'store'>;
@@ -29,19 +32,33 @@ export const OLD_FILE: Readonly<Record<Oldness, string>> = {
     'its copy is from the tables file of a member that ended while others had files too, so it may lack their later writes and deletes',
 };
 
-/** Whether this node has a lasting entry from before a date. */
-export function hasEntryBefore({ store }: Uses<'store'>, network: string, date?: number): boolean {
+/** The date of this node's oldest lasting entry of a network, or now. */
+export function oldestDate(state: Uses<'clock' | 'store'>, network: string): number {
+  return groupsOf(state, network).reduce(
+    (date, { entries: [oldest] }) => Math.min(date, dateOfTime(oldest?.time ?? Infinity)),
+    startOfClocks(state.clock),
+  );
+}
+
+/** Whether this node has a live lasting entry from before a date. */
+export function hasEntryBefore(state: Uses<'store'>, network: string, date?: number): boolean {
   if (date === undefined) return false;
-  return keyspacesFor(network, 'network')
-    .flatMap((it) => store.groupsOf(it))
-    .some(({ entries: [oldest] }) => oldest !== undefined && dateOfTime(oldest.time) < date);
+  return groupsOf(state, network).some(({ entries }) => {
+    for (const { isLive, time } of entries)
+      if (dateOfTime(time) >= date || isLive) return dateOfTime(time) < date;
+    return false;
+  });
+}
+
+function groupsOf({ store }: Uses<'store'>, network: string): OwnerGroup[] {
+  return keyspacesFor(network, 'network').flatMap((it) => store.groupsOf(it));
 }
 
 /** Call this when a copy is about to be ready. */
-export function endDoubt(state: Uses<'replica' | 'store'>, own: OwnAttachment): void {
+export function endDoubt(state: Uses<'clock' | 'replica' | 'store'>, own: OwnAttachment): void {
   own.savedCopy = undefined;
   state.replica.fileMarks.setDoubt(own.network, 0);
-  if (hasEntryBefore(state, own.network, own.emptyAt)) own.emptyAt = undefined;
+  own.oldestAt = Math.min(own.oldestAt ?? Infinity, oldestDate(state, own.network));
 }
 
 /** The tables files that one wait to become ready has met. */
@@ -65,19 +82,13 @@ export class OldFiles {
   trusts(holder: string): boolean {
     const { hasBeenReady, network } = this.#own;
     if (!this.#hasMetMark || hasBeenReady === true) return true;
-    const { emptyAt } = this.#state.attachments.peer(holder, network) ?? {};
-    return !hasEntryBefore(this.#state, network, emptyAt);
-  }
-
-  /** Call this when such a holder has sent them. */
-  copied(holder: string): void {
-    const own = this.#own;
-    const { emptyAt } = this.#state.attachments.peer(holder, own.network) ?? {};
-    own.emptyAt = emptyAt && own.emptyAt && Math.min(emptyAt, own.emptyAt);
+    const { oldestAt } = this.#state.attachments.peer(holder, network) ?? {};
+    return !hasEntryBefore(this.#state, network, oldestAt);
   }
 
   /** Call this whenever the holders may have changed. */
   noteHolders(): void {
+    this.#doubtIfOvertaken();
     if (this.#met === 'last') return;
     const marks = this.#marks();
     this.#hasMetMark ||= marks.some((it) => it !== 0);
@@ -87,6 +98,19 @@ export class OldFiles {
     else if (marks.length > 0) this.#met ??= 'surely';
   }
 
+  /** This node's own file is none of the last if a marked one has brought entries from before its start. */
+  #doubtIfOvertaken(): void {
+    const { attachments, replica } = this.#state;
+    const own = this.#own;
+    const { network, oldestAt, savedCopy } = own;
+    if (typeof savedCopy !== 'number' || !hasEntryBefore(this.#state, network, oldestAt)) return;
+    const isMarked = (it: string): boolean => (attachments.peer(it, network)?.savedCopy ?? 0) !== 0;
+    if (!otherHolders(this.#state, network).some(isMarked)) return;
+    own.savedCopy = 'old';
+    replica.fileMarks.setDoubt(network, 'old');
+    this.#met = undefined;
+  }
+
   /** One for each file. Processes that say that they share a file have that of another process on their host. */
   #marks(): SavedCopy[] {
     const { attachments, localName, nodes, replica } = this.#state;
@@ -94,6 +118,11 @@ export class OldFiles {
     const keepers = Array.from(attachments.handingOver(network), ([name]) => name);
     const markOf = (name: string, peer: Attachment | undefined): SavedCopy | undefined => {
       if (name === localName) return replica.fileMarks.doubtOf(network) ?? savedCopy;
+      if (
+        typeof peer?.savedCopy === 'number' &&
+        hasEntryBefore(this.#state, network, peer.oldestAt)
+      )
+        return undefined;
       const hasFile = peer?.file !== undefined && peer.holdsLasting === true;
       // Release 2.0 marks no file.
       return hasFile && !runsRelease3(this.#state, name) ? 0 : peer?.savedCopy;

@@ -4,6 +4,7 @@ import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isOfMember } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { JoinResult } from '../../replication/index.ts';
+import { isNeedless } from '../../replication/index.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { TablesEvidence } from './obstacles.ts';
 import type { OldFiles } from './old-files.ts';
@@ -83,8 +84,8 @@ export class TableFetch {
 
   /** The members whose tables would make this one ready. */
   readyMembers(): readonly string[] {
-    const ready = readySourcesOf(this.#parts.state, this.#own.network).filter((it) =>
-      this.#oldFiles.trusts(it),
+    const ready = readySourcesOf(this.#parts.state, this.#own.network).filter(
+      (it) => this.#oldFiles.trusts(it) && !isNeedless(this.#parts.state, this.#own.network, it),
     );
     const need = this.#need;
     return need.name === 'olderMember' && ready.includes(need.member) ? [need.member] : ready;
@@ -196,7 +197,6 @@ export class TableFetch {
   #gotReadyTables(member: string): void {
     this.#oldFiles.noteHolders();
     if (!this.#oldFiles.trusts(member)) return;
-    this.#oldFiles.copied(member);
     const need = this.#need;
     const awaitsAnother =
       need.name === 'olderMember' &&

@@ -1,9 +1,27 @@
 import type { Uses } from '../../replica/context.ts';
-import { isNameHeld } from '../../replica/peers/membership.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import { isNameHeld, isSuspectedHere } from '../../replica/peers/membership.ts';
 
 type Context = Uses<'attachments' | 'life' | 'membership' | 'nodes' | 'warn'>;
 
 const PORT_CHECK_MS = 2_000;
+
+/** Whether a joiner can do without a keeper that nobody reaches, because it was a live keeper itself. */
+export function isNeedless(
+  { attachments, membership }: Uses<'attachments' | 'membership'>,
+  network: string,
+  holder: string,
+): boolean {
+  return (
+    wasLiveKeeper(attachments.held(network)) &&
+    attachments.isKeeper(network, holder) &&
+    isSuspectedHere(membership, holder)
+  );
+}
+
+export function wasLiveKeeper(own: OwnAttachment | undefined): boolean {
+  return own?.isUnwitnessed !== undefined;
+}
 
 /**
  * Warns that some holders have not sent a joiner their tables. One that was a live keeper until its join
@@ -13,8 +31,7 @@ export function warnOfMissed(state: Context, network: string, missed: readonly s
   const { attachments, life, membership, nodes, warn } = state;
   const own = attachments.held(network);
   if (own === undefined || missed.length === 0 || isNameHeld(membership)) return;
-  const wasLiveKeeper = own.isUnwitnessed !== undefined;
-  if (!wasLiveKeeper) return warn.joinedWithoutTables(network, missed);
+  if (!wasLiveKeeper(own)) return warn.joinedWithoutTables(network, missed);
   const records = missed.flatMap(
     (it) => (attachments.isMember(network, it) && nodes.get(it)) || [],
   );

@@ -128,6 +128,10 @@ export class SyncRounds {
     );
   }
 
+  memberSuspected(): void {
+    for (const sync of [...this.#exchanges.values()]) sync.reconsider();
+  }
+
   keeperReady(network: string, keeper: string): void {
     this.#exchanges.get(network)?.keeperReady(keeper);
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 
 import type { Network } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
-import { slow } from '../../../support/slow.ts';
+import { slow, smallOr } from '../../../support/slow.ts';
 import type { Fleet } from './fleet.ts';
 import { withFleet } from './fleet.ts';
 import { policies } from './tenant.ts';
@@ -30,7 +30,7 @@ slow('an old file and a member that started empty both wait for the newer file',
     const copied = await fourth.join();
     await keeper.start();
     const secret = keeper.secret();
-    await world.sleep(60_000);
+    await world.sleep(5_000);
     const standings = [keeper.db.network('tenant'), started, copied].map((it) => it?.standing);
     assert.deepEqual(standings, ['joining', 'joining', 'joining']);
     await member.start();
@@ -40,7 +40,7 @@ slow('an old file and a member that started empty both wait for the newer file',
   });
 });
 
-for (const joins of [true, false])
+for (const joins of smallOr([true], [true, false]))
   slow(`they warn if that file does not return (${joins ? 'a member' : 'a keeper'})`, async () => {
     await withFleet(4, async (world, hosts, held) => {
       const [, keeper, third] = hosts;
@@ -62,14 +62,33 @@ slow('the keepers of a network that started empty do not vouch for an old file',
     await started.flush();
     started.leave();
     await keeper.start();
-    await world.sleep(60_000);
+    await world.sleep(15_000);
     await keeper.stop();
     const secret = third.secret();
-    await world.sleep(30_000);
+    await world.sleep(5_000);
     await member.start();
     assert.equal(await secret, 'second');
   });
 });
+
+for (const isFirst of [true, false])
+  slow(
+    `nor does the file of such a network, which returns ${isFirst ? 'first' : 'second'}`,
+    async () => {
+      await withFleet(4, async (world, hosts, held) => {
+        const [, keeper, third] = hosts;
+        policies(await startEmpty(world, hosts, held)).set('plan', 'free');
+        await third.stop();
+        for (const it of isFirst ? [third, keeper] : [keeper, third]) {
+          await it.start();
+          await it.db.joinNetwork('tenant', { waitForSync: false });
+          await world.sleep(2_000);
+        }
+        const standings = [keeper, third].map(({ db }) => db.network('tenant')?.standing);
+        assert.deepEqual(standings, ['joining', 'joining']);
+      });
+    },
+  );
 
 slow('a member that has the later writes ends the doubt, after any deploy', async () => {
   await withFleet(4, async (world, [member, keeper, third, fourth], held) => {

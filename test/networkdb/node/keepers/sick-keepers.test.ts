@@ -38,19 +38,29 @@ slow('the stand-in for a keeper that has stalled once goes again', async () => {
   });
 });
 
-slow(
-  'a keeper that stalls while its only member is lost serves, and the joiner warns',
-  async () => {
-    await withTenant(async (world, [member, keeper, joiner], _, warnings) => {
-      await world.sleep(5_000);
-      vanish(world, member);
-      await world.sleep(1_000);
-      keeper.pause(4_000);
-      await world.sleep(15_000);
-      assert.deepEqual([await ingressAt(joiner), warnings.at(-1)], ['deny', 'WARN_READY_ALONE']);
-    });
-  },
-);
+for (const pauseMs of [4_000, 7_000, 14_000])
+  slow(
+    `a keeper that stalls for ${pauseMs} ms while its only member is lost serves, with a warning`,
+    async () => {
+      await withTenant(async (world, [member, keeper, joiner], _, warnings) => {
+        await world.sleep(5_000);
+        vanish(world, member);
+        await world.sleep(1_000);
+        keeper.pause(pauseMs);
+        await world.sleep(20_000);
+        assert.deepEqual([await ingressAt(joiner), warnings.at(-1)], ['deny', 'WARN_READY_ALONE']);
+      });
+    },
+  );
+
+slow('a keeper that was frozen for a minute waits for that member', async () => {
+  await withTenant(async (world, [member, keeper, joiner]) => {
+    vanish(world, member);
+    keeper.pause(60_000);
+    await world.sleep(80_000);
+    await assert.rejects(ingressAt(joiner), /may still run \(n1\)/);
+  });
+});
 
 slow(
   'two jobs do not become the keepers of each other while a service runs beside them',

@@ -57,6 +57,23 @@ slow('a member that waits with its old file drops it when it hears of the wipe',
   });
 });
 
+slow('a member that has given up that wait deletes the wiped entries, and no others', async () => {
+  await withFleet(3, async (world, [wiper, keeper, third], held) => {
+    await keeper.stop();
+    held.leave({ forget: true });
+    await world.sleep(1_000);
+    for (const it of [wiper, third]) it.crash();
+    await keeper.start();
+    const alone = policies(await keeper.join());
+    alone.set('plan', 'free');
+    assert.equal(alone.get('secret'), 'first');
+    await third.start();
+    await world.sleep(1_000);
+    const copied = policies(await third.join());
+    assert.deepEqual([[...alone.keys()], [...copied.keys()]], [['plan'], ['plan']]);
+  });
+});
+
 slow('the entries of a new tenant outlast the news of the wipe before it', async () => {
   await withFleet(3, async (world, hosts, held) => {
     held.leave({ forget: true });
