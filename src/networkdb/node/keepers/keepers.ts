@@ -329,7 +329,9 @@ export class Keepers implements KeeperHooks {
       const { file, keeps } = attachments.peer(node, network) ?? {};
       // A last copy that a stop has handed on would otherwise stay alone for a whole deploy.
       const isHeir = own.origin?.kind === 'asked' && own.origin.isLast && own.origin.by === node;
-      this.recruiter.lost(network, node, !isHeir && (keeps === undefined || file !== undefined));
+      // A keeper does not wait for a member that has left no file behind: its own copy is the only one.
+      const isReplica = keeps === undefined && own.keeps === undefined;
+      this.recruiter.lost(network, node, !isHeir && (isReplica || file !== undefined));
     }
     this.#agenda.soon(network);
   }

@@ -158,6 +158,15 @@ slow('a write that is flushed just after a holder has stopped outlasts its write
   });
 });
 
+slow("a network outlasts the loss of its keeper just after its only member's stop", async () => {
+  await withTenant(async (world, [member, keeper, , joiner]) => {
+    await member.stop();
+    await world.sleep(1_000);
+    vanish(world, keeper);
+    assert.equal(await ingressAt(joiner), 'deny');
+  });
+});
+
 slow('a job that comes and goes does not keep a network at one copy', async () => {
   await withTenant(async (world, [member]) => {
     await member.stop();
