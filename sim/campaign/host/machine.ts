@@ -61,9 +61,8 @@ export class Machine {
     const replicas = this.replicasOf(name);
     const keeps = ({ db }: Worker): boolean =>
       db.stats().tables.kept.largest.some(({ network }) => network === name);
-    const paused = this.workers.filter(
-      (it) => it.process.isPaused && (it.name === name || keeps(it)),
-    );
+    const allPaused = this.workers.filter((it) => it.process.isPaused);
+    const paused = allPaused.filter((it) => it.name === name || keeps(it));
     const fresh = Array.from({ length: count }, () => this.#launch(name));
     for (const worker of fresh) {
       const afterMs = await worker.ready;
@@ -72,7 +71,8 @@ export class Machine {
         throw new BrokenPromise('prompt', `${who} had no paused replica`);
       if (replicas.length > 0 && worker.flagWhenReady !== name)
         throw new BrokenPromise('tables', `${who} lacked the tables of its replicas`);
-      if (afterMs > TOLD_MS) checkTold(worker, paused);
+      // The warning may name a keeper that was paused before its copy arrived, which no statistic shows.
+      if (afterMs > TOLD_MS) checkTold(worker, allPaused);
     }
     if (replicas.length === 0) for (const worker of fresh) worker.setFlag(name);
     this.workers.push(...fresh);

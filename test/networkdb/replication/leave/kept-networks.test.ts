@@ -156,7 +156,7 @@ slow(
       await second.db.stop();
       assert.ok(world.now - since < 1_000, `${world.now - since} ms`);
       await world.sleep(2_000);
-      assert.deepEqual([keptBy(first) + keptBy(world.node('n3')), warnings], [300, []]);
+      assert.deepEqual([keptBy(first), keptBy(world.node('n3')), warnings], [300, 300, []]);
     });
   },
 );
