@@ -26,6 +26,7 @@ import { hasRecentDeletes } from './wipes.ts';
 type Context = Uses<
   | 'attachments'
   | 'clock'
+  | 'life'
   | 'localName'
   | 'membership'
   | 'networks'
@@ -358,17 +359,29 @@ export class Recruiter {
     });
   }
 
+  /** @param mayRepeat - whether to ask once more if the request is lost, as on the link to a member that has restarted */
   #ask(
     network: string,
     member: string,
     isLast: boolean,
     done: (hasAgreed: boolean, isRefusal: boolean) => void,
+    mayRepeat = true,
   ): void {
-    const { router, state } = this.#parts;
+    const { links, router, state } = this.#parts;
     const body = encodeKeepRequest({ isLast, ...sizeOf(state, network) });
     router.outboxes.of(network, member).ask('', WRITES_KIND.keep, body, (ack) => {
       const isStaying = ack?.isLeaving === false;
-      done(isStaying && ack.lacking.length === 0, isStaying && ack.lacking.length > 0);
+      if (ack !== null || !mayRepeat)
+        return done(isStaying && ack.lacking.length === 0, isStaying && ack.lacking.length > 0);
+      // The link is still in the middle of ending.
+      state.life.after(0, () => {
+        const isAble =
+          state.nodes.isActive(member) &&
+          links.isUsable(member) &&
+          state.attachments.held(network) !== undefined;
+        if (isAble) this.#ask(network, member, isLast, done, false);
+        else done(false, false);
+      });
     });
   }
 

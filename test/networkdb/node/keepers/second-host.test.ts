@@ -175,6 +175,25 @@ slow(
   },
 );
 
+for (const call of ['flush', 'stop'])
+  slow(`a host that has restarted under its name takes the copy at a ${call}`, async () => {
+    await withHosts(
+      async ({ held, hosts: [writer, keeper], world }) => {
+        world.setLinks({ latencyMs: 10 });
+        await flushed(held, 'deny');
+        await world.sleep(5_000);
+        await keeper.db.stop();
+        await keeper.stop();
+        const again = await world.restart(keeper);
+        await world.sleep(30);
+        if (call === 'stop') await writer.db.stop();
+        else await flushed(held, 'deny');
+        assert.deepEqual(keepersIn(world).at(-1), again.name);
+      },
+      { configs: [{}, {}] },
+    );
+  });
+
 slow('the keeper is a host with a file, although that is on no network', async () => {
   await withHosts(
     async ({ held, hosts }) => {
