@@ -117,6 +117,11 @@ export function closedBesideOldCopy(host: string): BootstrapBlocker {
   return { ...closedPorts(host), text };
 }
 
+export function closedBesideNoCopy(host: string): BootstrapBlocker {
+  const text = `its tables file ended beside others that had further networks, and the seed ${host}, which may have this one, is not running`;
+  return { ...closedPorts(host), text };
+}
+
 /** A seed's named port is closed, and another port of its host may have its member. */
 export function besideClosedPort(
   seed: Address,

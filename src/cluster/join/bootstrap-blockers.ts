@@ -3,6 +3,7 @@ import type { Uses } from '../../memberlist/index.ts';
 import { portsOf, workersHost } from '../../memberlist/index.ts';
 import type { BootstrapBlocker, LocalSuspect } from './blockers.ts';
 import {
+  closedBesideNoCopy,
   closedBesideOldCopy,
   rejectingLocalProcess,
   rejectingNeighbour,
@@ -65,8 +66,10 @@ function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[]
   // An earlier start of this node has skipped the replicas of a service whose name it has taken since.
   const isOwnService = localProcesses.skipsStrangers && localProcesses.hasName(network);
   const hasOldCopy = joining?.isCopyOld !== undefined;
-  const closed = (hasOldCopy ? context.seeds.closedSeeds() : []).map(({ host }) =>
-    closedBesideOldCopy(host),
+  const mayBeHidden = hasOldCopy || joining?.mayBeSaved === true;
+  const hosts = new Set(mayBeHidden ? context.seeds.closedSeeds().map(({ host }) => host) : []);
+  const closed = [...hosts].flatMap((host) =>
+    hasOldCopy ? closedBesideOldCopy(host) : hosts.size > 1 ? closedBesideNoCopy(host) : [],
   );
   if (isServing === true && !isOwnService) return [...closed, ...blockersAt(strangers)];
   // Gossip from a third service can make a replica a member without saying which networks it is on. So we wait for the

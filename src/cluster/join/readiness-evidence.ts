@@ -20,6 +20,8 @@ export interface Joining {
   readonly cluster?: KnownHosts | undefined;
   /** Set if a member that is down may have newer entries, so that a closed port is no answer. */
   readonly isCopyOld?: 'surely' | 'maybe' | undefined;
+  /** Set if it has no copy, and two hosts that are down may have one. Two closed ports are then no answer. */
+  readonly mayBeSaved?: boolean;
 }
 
 /** The hosts of live members, and of those that have failed or left, except those on which a holder of the network has failed. */

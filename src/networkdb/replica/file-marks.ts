@@ -8,6 +8,9 @@ import { ChangeLog } from '../store/change-log.ts';
  * (`node/readiness/old-files.ts`), which ends when the node is ready.
  */
 
+/** The mark of this name counts the other files that save networks which this one lacks. No network has that name. */
+export const OTHER_NETWORKS = '';
+
 /** What this node's tables file must say of each network. */
 export class FileMarks {
   readonly changes: ChangeLog<string> = new ChangeLog();

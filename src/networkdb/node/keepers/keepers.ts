@@ -307,6 +307,7 @@ export class Keepers implements KeeperHooks {
   changed(network: string, node: string | null): void {
     const { attachments, life, localName, nodes } = this.#parts.state;
     const own = attachments.held(network);
+    this.otherFiles.othersChanged();
     if (own === undefined) {
       if (this.#spare.has(network) || this.#parts.frozen.keeping(network))
         this.#agenda.soon(network);

@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { OTHER_NETWORKS } from '../../replica/file-marks.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { outnumberingHolders } from '../readiness/kept-copies.ts';
@@ -10,6 +11,8 @@ type Context = Uses<
 
 /** Changes within this time are counted together, because a count looks at all holders. */
 const DELAY_MS = 50;
+/** That of the networks which this node lacks looks at all attachments. */
+const OTHERS_DELAY_MS = 1_000;
 const PORT_CHECK_MS = 2_000;
 
 /**
@@ -22,6 +25,7 @@ export class OtherFiles {
   /** The networks whose count includes silent holders. Nothing announces that those have ended. */
   readonly #withSilent = new Set<string>();
   readonly #checked = new WeakSet<object>();
+  #areOthersDue = false;
 
   constructor(state: Context) {
     this.#state = state;
@@ -35,6 +39,17 @@ export class OtherFiles {
       for (const it of life.hasLeft ? [] : this.#due)
         this.#count(it, otherHolders(this.#state, it));
       this.#due.clear();
+    });
+  }
+
+  /** Call this when the holders of any network have changed. */
+  othersChanged(): void {
+    const { life, options } = this.#state;
+    if (options.file === null || this.#areOthersDue) return;
+    this.#areOthersDue = true;
+    life.after(OTHERS_DELAY_MS, () => {
+      this.#areOthersDue = false;
+      if (!life.hasLeft) this.#countOthers();
     });
   }
 
@@ -62,6 +77,34 @@ export class OtherFiles {
     const count = silent.length + holders.filter((it) => this.#saves(network, it)).length;
     const isSure = own.readyAt !== null && own.keeps !== 'unwitnessed';
     if (isSure || count > 0) replica.fileMarks.setOtherFiles(network, count);
+  }
+
+  /**
+   * After a power cut, this node must not start a network empty that others have in their files. Each is in two, so one
+   * file that is missing hides none.
+   */
+  #countOthers(): void {
+    const { attachments, membership, nodes, replica } = this.#state;
+    const { failureReports, fileMarks } = replica;
+    if (membership.readiness.isAmongStrangers()) return;
+    const isLacked = (peer: string, network: string): boolean =>
+      attachments.peer(peer, network)?.holdsLasting === true &&
+      this.#saves(network, peer) &&
+      attachments.held(network) === undefined;
+    const savers = new Set(
+      attachments
+        .peers()
+        .filter(
+          (peer) =>
+            nodes.isActive(peer) && attachments.networksOf(peer).some((it) => isLacked(peer, it)),
+        ),
+    );
+    for (const { holder, network } of failureReports.idleHolders())
+      if (isLacked(holder, network)) savers.add(holder);
+    fileMarks.setOtherFiles(OTHER_NETWORKS, savers.size > 1 ? savers.size : 0);
+    const before = fileMarks.doubtOf(OTHER_NETWORKS);
+    if (typeof before === 'number' && before - savers.size <= 1)
+      fileMarks.setDoubt(OTHER_NETWORKS, 0);
   }
 
   /** A holder whose port is closed has crashed before this node, and no longer outnumbers it. */

@@ -1,8 +1,10 @@
 import type { BootstrapBlocker, SeedWait } from '../../../cluster/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { isExisting, LIBRARY_PREFIX } from '../../config.ts';
+import { OTHER_NETWORKS } from '../../replica/file-marks.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
+import { keyspacesFor } from '../../store/keyspaces.ts';
 import { oldCopyWait } from './existing-network.ts';
 import type { LocalCopy } from './local-copy.ts';
 import type { Obstacle } from './obstacles.ts';
@@ -109,6 +111,7 @@ export class JoinAttempt {
     this.tables.askAgainAfterHandOver();
     const obstacle = this.#probe();
     const isBlocked = obstacle !== null && !this.waited.hasReached(limitMsOf(obstacle));
+    if (isBlocked && obstacle.cause === 'seeds' && this.#mayBeSaved) this.tables.noteAbsentFile();
     if (isBlocked || this.tables.asksAgainBeforeStart()) {
       if (obstacle?.cause === 'tables' && obstacle.sources) this.#fetch(obstacle.sources);
       return { isReady: false };
@@ -118,6 +121,9 @@ export class JoinAttempt {
     // A keeper cannot have been cut off from a holder whose port is closed.
     if (doubt === CUT_OFF_KEEPER && this.#parts.silentHolders.areBeingChecked(this.#own.network))
       return { isReady: false };
+    // The seeds have answered, so the files are back or gone for good.
+    if (obstacle === null && this.#own.hasCopy !== true && this.#mayBeSaved)
+      this.#parts.state.replica.fileMarks.setDoubt(OTHER_NETWORKS, 0);
     if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
     if (this.#oldness === undefined) return { isReady: true, doubt };
     const ofFile = OLD_FILE[this.#oldness];
@@ -215,6 +221,15 @@ export class JoinAttempt {
     return isIgnored || this.tables.hasReadyTables ? undefined : this.#oldFiles.oldness;
   }
 
+  /** Whether this node has nothing of a network that other tables files may have. Its own service's it would have. */
+  get #mayBeSaved(): boolean {
+    const { replica, store } = this.#parts.state;
+    const { network } = this.#own;
+    if (replica.fileMarks.doubtOf(OTHER_NETWORKS) === undefined) return false;
+    if (network.startsWith(LIBRARY_PREFIX) || this.#parts.serviceNames.has(network)) return false;
+    return this.#own.hasBeenReady !== true && store.sizeOf(keyspacesFor(network, 'network')) === 0;
+  }
+
   /** Whether all that this node has seen of the network is a copy from others, who may have been cut off. */
   get #mayHaveOldCopy(): boolean {
     const { hasBeenReady, hasCopy } = this.#own;
@@ -233,7 +248,14 @@ export class JoinAttempt {
     const { network } = this.#own;
     const isAlone = sourcesOf(this.#parts.state, network).length === 0;
     const isLibraryNetwork = network.startsWith(LIBRARY_PREFIX);
-    const joining = { network, isCopyOld: this.#oldness, isAlone, isLibraryNetwork, isServing };
+    const joining = {
+      network,
+      isCopyOld: this.#oldness,
+      mayBeSaved: this.#mayBeSaved,
+      isAlone,
+      isLibraryNetwork,
+      isServing,
+    };
     if (isServing || !hasReadyPeer) return membership.readiness.bootstrapBlockers(joining);
     // A holder's closed port may be a policy that refuses this node.
     const held = new Set(replica.failureReports.holders(network).map((it) => it.address.host));

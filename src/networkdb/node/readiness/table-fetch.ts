@@ -125,6 +125,11 @@ export class TableFetch {
     this.#hasSeenHolder ||= hasSender || this.readyMembers().length > 0;
   }
 
+  /** Notes that a host which is down may have the tables. It tells of them only a moment after its return. */
+  noteAbsentFile(): void {
+    this.#hasSeenHolder = true;
+  }
+
   noteSilentHolders(holders: readonly FailedHolder[]): void {
     this.#hasSeenHolder ||= holders.length > 0;
     for (const { name, address } of holders) this.#awaitedHolders.set(name, address);

@@ -1,5 +1,6 @@
 // A network starts empty while its files are down, and an old one returns first.
 import assert from 'node:assert/strict';
+import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
@@ -16,6 +17,8 @@ async function startEmpty(world: World, hosts: Fleet, held: Network): Promise<Ne
   policies(held).set('secret', 'second');
   await held.flush();
   member.crash();
+  // These two have lost their disks, and so know of no other file.
+  for (const it of [third, fourth]) it.files.set('/tables', '');
   await third.start();
   assert.equal(await third.secret(), undefined);
   return third.join();
@@ -100,5 +103,50 @@ slow('a member that has the later writes ends the doubt, after any deploy', asyn
     const since = world.now;
     assert.deepEqual([await keeper.secret(), keeper.warnings, third.warnings], ['second', [], []]);
     assert.ok(world.now - since < 1_000);
+  });
+});
+
+// @shows flush-13
+slow(
+  'after a power cut, a host without a copy waits for one of the hosts that have it',
+  async () => {
+    await withFleet(3, async (world, hosts) => {
+      const [member, keeper, third] = hosts;
+      for (const it of hosts) it.crash();
+      await third.start();
+      const secret = third.secret();
+      await world.sleep(5_000);
+      for (const it of [keeper, member]) await it.start();
+      assert.deepEqual([await secret, third.warnings], ['first', []]);
+    });
+  },
+);
+
+slow('beside one host that stays down, it starts a new network at once', async () => {
+  await withFleet(3, async (_, hosts) => {
+    const [, keeper, third] = hosts;
+    for (const it of hosts) it.crash();
+    for (const it of [third, keeper]) await it.start();
+    await third.db.joinNetwork('new', { timeoutMs: 1_000 });
+    assert.deepEqual(third.warnings, []);
+  });
+});
+
+// @shows defect-2
+test("a power cut right after a network's first flush leaves its keepers old", async () => {
+  await withFleet(3, async (world, hosts) => {
+    const [writer, , joiner] = hosts;
+    const fresh = await writer.db.joinNetwork('fresh');
+    for (const value of ['first', 'second']) {
+      policies(fresh).set('secret', value);
+      await fresh.flush();
+      await world.sleep(100);
+    }
+    for (const it of hosts) it.crash();
+    for (const it of hosts) await it.start();
+    await world.sleep(40_000);
+    for (const it of hosts.slice(1)) world.cut(writer.address, it.address);
+    await world.sleep(10_000);
+    await assert.rejects(joiner.db.joinNetwork('fresh', { timeoutMs: 5_000 }), /may still run/);
   });
 });
