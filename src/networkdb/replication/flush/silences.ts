@@ -9,7 +9,7 @@ import type { BulkSync } from '../sync/bulk-sync.ts';
  * time that it has sent nothing on its link and answered no ping for half a second, until it does so again. Pings are
  * needed because a lossy path holds up a stream for seconds.
  *
- * One that stutters would cost half a second at each stall. So after two silences within a minute, a twentieth is enough.
+ * One that stutters would cost half a second at each stall. So after two silences within a minute, one tick is enough.
  */
 
 type Context = Uses<'clock' | 'life' | 'membership' | 'nodes'>;
@@ -29,7 +29,7 @@ const TICK_MS = 50;
 const STREAM_TICK = 5;
 /** How long a ping may take, and how often a silent member gets one. */
 const PING_MS = 1_000;
-/** A ping and the lost one before it both wait in the uplink's queue, whose delay varies. */
+/** A member gets this many times the delay of our own uplink on top, because that delay varies. */
 const UPLINK_DELAYS = 3;
 
 /** Called at each tick. @returns whether it still waits for the member */
