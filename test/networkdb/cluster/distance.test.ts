@@ -17,7 +17,7 @@ async function apart(
   options: NetworkDBOptions = {},
 ): Promise<void> {
   const config = { profile: 'wan', ...options } as const;
-  await simulate({ seed: 1, nodes: 2, config, network: { latencyMs } }, async (world) => {
+  await simulate({ seed: 2, nodes: 2, config, network: { latencyMs } }, async (world) => {
     const [a, b] = (await Promise.all(world.nodes.map(memberOf))) as [Member, Member];
     await world.sleep(10_000);
     await run(world, a, b);

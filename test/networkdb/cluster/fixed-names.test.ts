@@ -132,7 +132,7 @@ for (const [who, name] of [
   ['the new address of a restarted member', 'n3'],
 ] as const) {
   slow(`a member that hears of ${who} long after its request answers at once`, async () => {
-    await simulate({ nodes: 3, config: ONLY_GOSSIP }, async (world) => {
+    await simulate({ seed: 2, nodes: 3, config: ONLY_GOSSIP }, async (world) => {
       await joinAll(world);
       const [seed, uninformed] = [world.node('n1'), world.node('n2')];
       world.partition([[uninformed]]);

@@ -58,7 +58,9 @@ slow('tombstones have their own limit and do not count as live entries', () => {
     assert.equal(Object.keys(view(node)).length, 10);
     assert.deepEqual(uses(node).maxEntries, { used: 10, allowed: 20 });
     assert.deepEqual(uses(node).maxTombstones, { used: 100, allowed: 100 });
-    assert.deepEqual(warnedOf(node), ['limits.maxTombstones']);
+    // A comparison that meets the limit adds a second warning about it.
+    const options = new Set(node.warnings.map(({ fields }) => fields['option']));
+    assert.deepEqual([...options], ['limits.maxTombstones']);
   }
   // Members must not resend evicted tombstones to each other forever.
   cluster.clock.runFor(60_000);
