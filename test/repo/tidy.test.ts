@@ -32,7 +32,10 @@ const written = [
     ['examples', 'benchmarks', 'testkit', 'sim', 'scripts', 'docs'],
     ['.ts', '.js', '.md'],
   ),
-  ...readFiles(['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'test'], ['.md']),
+  ...readFiles(
+    ['README.md', 'CHANGELOG.md', 'CHANGELOG-1.md', 'CONTRIBUTING.md', 'SECURITY.md', 'test'],
+    ['.md'],
+  ),
   ...readFiles(['.oxlintrc.json', 'package.json', '.ci', '.github'], ['']),
 ];
 
