@@ -33,10 +33,14 @@ export class Deafness {
     return this.#state.clock.now() - this.#askedAt < 2 * ASK_MS;
   }
 
-  /** Call this whenever a probe shows that. It asks one member of each network. @returns false if it is too soon */
+  /**
+   * Call this whenever a probe shows that. It asks one member of each network.
+   * @returns whether nobody was sending it writes until now, so that it may have missed some
+   */
   askForHelp(): boolean {
     const { attachments, clock, localName, membership, networks, random } = this.#state;
-    if (clock.now() - this.#askedAt < ASK_MS) return false;
+    const sinceMs = clock.now() - this.#askedAt;
+    if (sinceMs < ASK_MS) return false;
     this.#askedAt = clock.now();
     const helpers: string[] = [];
     for (const network of networks.names()) {
@@ -50,6 +54,6 @@ export class Deafness {
     }
     const message = encodeStraightPacket({ kind: STRAIGHT_KIND.follow, from: localName });
     for (const name of helpers) membership.sendStream(name, message, () => undefined);
-    return true;
+    return sinceMs > DEAF_FOLLOW_MS;
   }
 }
