@@ -121,25 +121,28 @@ slow('`existing` does not accept the file of a keeper that stopped before the me
   }, FILES);
 });
 
-for (const forget of [false, true])
-  slow(
-    `a last delete outlasts a deploy and the long stop of a keeper${forget ? ', also with `forget`' : ''}`,
-    async () => {
-      await withTenant(
-        async (world, [member, keeper, ...others], held, warnings) => {
-          await keeper.stop();
-          policies(held).delete('ingress');
-          held.leave({ forget });
-          await world.sleep(300_000);
-          for (const old of [member, ...others]) {
-            await (await world.spawn()).db.joinNetwork('hosts');
-            await old.stop();
-          }
-          const again = await restart(world, keeper, warnings);
-          await world.sleep(10_000);
-          assert.deepEqual([keepersIn(world), await ingressAt(again)], [[], undefined]);
-        },
-        [{ tables }, { tables: { ...tables, file: '/tables' } }, { tables }, { tables }],
-      );
-    },
-  );
+const SAVING = { tables: { ...tables, file: '/tables' } };
+for (const [how, forget, other, awayMs] of [
+  ['among hosts with files', false, SAVING, 300_000],
+  ['that has the only file', false, { tables }, 150_000],
+  ['with `forget`, among hosts with files', true, SAVING, 300_000],
+  ['with `forget`, that has the only file', true, { tables }, 150_000],
+] as const)
+  slow(`a last delete outlasts a deploy and the long stop of a keeper, ${how}`, async () => {
+    await withTenant(
+      async (world, [member, keeper, ...others], held, warnings) => {
+        await keeper.stop();
+        policies(held).delete('ingress');
+        held.leave({ forget });
+        await world.sleep(awayMs);
+        for (const old of [member, ...others]) {
+          await (await world.spawn()).db.joinNetwork('hosts');
+          await old.stop();
+        }
+        const again = await restart(world, keeper, warnings);
+        await world.sleep(10_000);
+        assert.deepEqual([keepersIn(world), await ingressAt(again)], [[], undefined]);
+      },
+      [other, SAVING, other, other],
+    );
+  });

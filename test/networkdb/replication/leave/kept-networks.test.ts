@@ -13,7 +13,7 @@ import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { quickOr, seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 
-/** The deletes of an empty network are then kept for eight minutes, instead of a day. */
+/** The deletes of an empty network are then kept for eight minutes at most, instead of a day. */
 const SHORT_MEMORY = { reapEntryMs: 10_000 };
 const WITH_FILE: NetworkDBOptions = { tables: { file: '/tables' } };
 const AT_ONCE = { waitForSync: false } as const;

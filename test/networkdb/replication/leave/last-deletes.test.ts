@@ -62,11 +62,11 @@ slow('the last delete beats the tables file of a member that returns', async () 
 });
 
 slow('such tombstones are dropped in the end if no member is known to have the entry', async () => {
-  await simulate({ nodes: 2, config: { tables: { reapEntryMs: 10_000 } } }, async (world) => {
+  await simulate({ nodes: 2, config: { tables: { reapEntryMs: 60_000 } } }, async (world) => {
     const [first, second] = await share(world, world.node('n1'), world.node('n2'));
     await revokeAndLeave(first);
     second.leave();
-    await world.sleep(600_000);
+    await world.sleep(300_000);
     assert.deepEqual(
       world.nodes.map(({ db }) => db.stats().tables.tombstones),
       [0, 0],
