@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { NetworkDBOptions } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
@@ -122,27 +123,46 @@ slow('`existing` does not accept the file of a keeper that stopped before the me
 });
 
 const SAVING = { tables: { ...tables, file: '/tables' } };
-for (const [how, forget, other, awayMs] of [
-  ['among hosts with files', false, SAVING, 300_000],
-  ['that has the only file', false, { tables }, 150_000],
-  ['with `forget`, among hosts with files', true, SAVING, 300_000],
-  ['with `forget`, that has the only file', true, { tables }, 150_000],
-] as const)
-  slow(`a last delete outlasts a deploy and the long stop of a keeper, ${how}`, async () => {
-    await withTenant(
-      async (world, [member, keeper, ...others], held, warnings) => {
-        await keeper.stop();
-        policies(held).delete('ingress');
-        held.leave({ forget });
-        await world.sleep(awayMs);
-        for (const old of [member, ...others]) {
-          await (await world.spawn()).db.joinNetwork('hosts');
-          await old.stop();
-        }
-        const again = await restart(world, keeper, warnings);
-        await world.sleep(10_000);
-        assert.deepEqual([keepersIn(world), await ingressAt(again)], [[], undefined]);
-      },
-      [other, SAVING, other, other],
-    );
+
+/**
+ * A keeper with a file stops, and returns after the last delete and a deploy.
+ * @param other - the options of the other hosts
+ * @returns the keepers then, and the entry that the returned one reads
+ */
+async function afterLongStop(
+  other: NetworkDBOptions,
+  awayMs: number,
+  forget: boolean,
+): Promise<unknown[]> {
+  let result: unknown[] = [];
+  await withTenant(
+    async (world, [member, keeper, ...others], held, warnings) => {
+      await keeper.stop();
+      policies(held).delete('ingress');
+      held.leave({ forget });
+      await world.sleep(awayMs);
+      for (const old of [member, ...others]) {
+        await (await world.spawn()).db.joinNetwork('hosts');
+        await old.stop();
+      }
+      const again = await restart(world, keeper, warnings);
+      await world.sleep(10_000);
+      result = [keepersIn(world), await ingressAt(again)];
+    },
+    [other, SAVING, other, other],
+  );
+  return result;
+}
+
+for (const forget of [false, true]) {
+  const how = forget ? ', also with `forget`' : '';
+  slow(`a last delete outlasts a deploy and the long stop of a keeper${how}`, async () => {
+    assert.deepEqual(await afterLongStop(SAVING, 300_000, forget), [[], undefined]);
+    assert.deepEqual(await afterLongStop({ tables }, 150_000, forget), [[], undefined]);
   });
+}
+
+// @shows defect-3
+test('the only tables file undoes a last delete that the other hosts have dropped', async () => {
+  assert.deepEqual(await afterLongStop({ tables }, 300_000, true), [['n2'], 'deny']);
+});
