@@ -59,12 +59,18 @@ slow(
       writeFileSync(join(wire, `${release}.json`), JSON.stringify({ release, entries: [{ hex }] }));
     for (const [at, hex] of ['00', '01', '02'].entries()) write(`1.${at + 8}.0`, hex);
     writeFileSync(join(wire, '../tables.txt'), 'stored');
+    const writeFiles = (samples: object): void =>
+      writeFileSync(join(wire, '../files-of-releases.json'), JSON.stringify(samples, null, 2));
+    writeFiles({ '1.8': { file: 'old' } });
     const git = (...args: string[]): string =>
       execFileSync('git', args, { cwd: folder, encoding: 'utf8' }).trim();
     git('init', '--quiet');
     git('add', '.');
     const changed = `changedSamples('${git('write-tree')}')`;
     rmSync(join(wire, '1.9.0.json'));
+    writeFiles({ '1.8': { file: 'changed' } });
+    assert.match(call(folder, 'checks.js', changed), /^\S+files-of-releases\.json$/);
+    writeFiles({ '1.8': { file: 'old' }, '1.9': { file: 'new' } });
     assert.equal(call(folder, 'checks.js', changed), '');
     rmSync(join(wire, '../tables.txt'));
     write('1.10.0', '03');
