@@ -8,6 +8,7 @@ import type { Store } from 'express-session';
 import type * as Sessions from '../../src/drivers/express-session/index.ts';
 import type * as Library from '../../src/index.ts';
 import type * as RateLimit from '../../src/add-ons/rate-limit/index.ts';
+import { importEntry, SOURCE_FOLDER } from '../../testkit/entry-points.ts';
 import { loadRelease, releaseFolder } from '../../testkit/released.ts';
 import { loadMain } from '../framework/install.ts';
 import type { KeyStep, Setup, Side } from './messages.ts';
@@ -56,7 +57,7 @@ function load<Module>(side: Side, entry: string): Promise<Module> {
     exports: Record<string, { default: string }>;
   };
   const path = relative('dist', exports[entry]!.default);
-  return isRelease(side) ? loadRelease(side, path) : import(`../../src/${path}`);
+  return isRelease(side) ? loadRelease(side, path) : importEntry(SOURCE_FOLDER, path);
 }
 
 async function onNetworkDB(setup: Setup): Promise<Connect> {
