@@ -43,7 +43,7 @@ export async function prepareBuild(shared: string, withRelease: boolean): Promis
     cp '${process.execPath}' usr/bin/node; cp -rL '${npm}' usr/lib/npm; ln -s ../lib/npm/bin/npm-cli.js usr/bin/npm
     ldd usr/bin/node | awk '$2 == "=>" { print $3 }' | xargs cp -L -t usr/lib
     ldd usr/bin/node | awk '$1 ~ "^/" { print $1 }' | xargs cp -L --parents -t .
-    printf '%s\\n' cache=/cache offline=true audit=false update-notifier=false 'registry=${registry}' > root/.npmrc`,
+    printf '%s\\n' cache=/npm-cache offline=true audit=false update-notifier=false 'registry=${registry}' > root/.npmrc`,
     root,
   );
 }
@@ -55,7 +55,7 @@ async function packInto(project: string, checkout: string, root: string): Promis
   const packed = await shell(`npm pack --silent --pack-destination '${project}'`, checkout);
   const tarball = join(project, packed.trim().split('\n').at(-1)!);
   const quiet = ['--ignore-scripts', '--no-audit', '--no-fund'];
-  const places = ['--prefix', scratch, '--cache', join(root, 'cache')];
+  const places = ['--prefix', scratch, '--cache', join(root, 'npm-cache')];
   await run(['npm', 'install', ...quiet, ...places, tarball]);
 }
 
