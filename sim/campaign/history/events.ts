@@ -221,6 +221,8 @@ export interface EventFields {
     holders: number;
     readers: number;
     members: number;
+    /** The other processes that then have the value. */
+    keepers: number;
     /** The members that were ready when the command began, and when it ended. */
     ready: { before: number; after: number };
   };

@@ -32,7 +32,12 @@ export const OPERATOR_RULES: readonly Rule[] = [
     promise: 'when set exits in a calm cluster, every member holds the value, as it says',
     *check(history) {
       for (const set of history.of('operated')) {
-        const { exitCode, holders, readers, members, ready } = set;
+        const { exitCode, holders, readers, members, keepers, ready } = set;
+        if (members === 0 && exitCode === 0) {
+          if (holders === 0 || keepers < holders)
+            yield `set on ${set.network} named ${holders} holders ${when(set)}; ${keepers} keepers hold the value`;
+          continue;
+        }
         // Without a ready member, no change counts as complete. The first one may wait for its seeds after the faults end.
         const isCodeTrue = exitCode === 0 ? ready.after > 0 : ready.before === 0;
         if (isCodeTrue && holders === members && readers === members) continue;

@@ -3,6 +3,7 @@ import { utf8 } from '../../../src/networkdb/index.ts';
 import type { Terminal } from '../../../src/runtime/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import { nth } from '../service/caller.ts';
+import { keptEntries } from '../service/tables.ts';
 import type { Fleet, Instance } from './fleet.ts';
 import type { Step } from './script.ts';
 
@@ -41,10 +42,14 @@ export async function operate(fleet: Fleet, step: Step): Promise<void> {
   const isHeld = ({ service }: Instance): boolean =>
     service.site(network)?.network.table(SWITCHES, utf8(), { lifetime: 'network' }).get('main') ===
     value;
+  const isKept = ({ node, service }: Instance): boolean =>
+    service.site(network) === null &&
+    keptEntries(node.db, network, SWITCHES).some((it) => it.value === value);
   fleet.record({
     ...{ kind: 'operated', network, exitCode, holders: result?.holders ?? 0 },
     readers: members().filter(isHeld).length,
     members: members().length,
+    keepers: fleet.instances.filter(isKept).length,
     ready: { before, after: countReady() },
   });
 }

@@ -153,9 +153,9 @@ export function lastingEntries(network: Network): readonly Entry[] {
 }
 
 /** What a member keeps of the lasting table of a network that it is not on. */
-export function keptEntries(db: object, network: string): readonly Entry[] {
+export function keptEntries(db: object, network: string, table = LASTING): readonly Entry[] {
   return inspect(db)
-    .lastingEntries(network, LASTING)
+    .lastingEntries(network, table)
     .map(({ key, value, owner, time }) =>
       labelled({ key, value: utf8().decode(bytesOf(value)), owner, time }),
     );

@@ -581,6 +581,7 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
       holders: 3,
       readers: isKept ? 3 : 2,
       members: 3,
+      keepers: 0,
       ready: { before: 3, after: 3 },
     });
   },
@@ -593,6 +594,7 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
       holders: 1,
       readers: 1,
       members: 1,
+      keepers: 0,
       ready,
     });
   },
@@ -605,7 +607,20 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
       holders: 1,
       readers: 1,
       members: 1,
+      keepers: 0,
       ready,
+    });
+  },
+  'operated: no keeper has the value of a network without members': (s, isKept) => {
+    s.tell('', {
+      kind: 'operated',
+      network,
+      exitCode: 0,
+      holders: 1,
+      readers: 0,
+      members: 0,
+      keepers: isKept ? 1 : 0,
+      ready: { before: 0, after: 0 },
     });
   },
   'unsent: a member has a key that it was not given': (s, isKept) => {
