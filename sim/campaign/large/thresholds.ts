@@ -18,7 +18,6 @@ type Threshold = readonly [measure: Measure, above: number, constant: string, be
 export const THRESHOLDS: readonly Threshold[] = [
   ['peers', 3, 'FIRST_ASKED', 'a stop asks only some members to take its entries'],
   ['peers', 8, 'SYNCS_AT_ONCE', "a joiner's syncs wait for each other"],
-  ['peers', 15, 'MAX_DIRECT', 'gossip is relayed'],
   ['peers', 32, 'MAX_ONE_GROUP', 'writes travel through forwarders, and a flush polls first'],
   ['peers', 64, 'MAX_IN_ONE_CHECKSUM', "a network's member list has several checksums"],
   ['peers', 128, 'MAX_NOTIFIED', 'some members hear of a join only by gossip'],
