@@ -80,6 +80,8 @@ try {
   await Promise.all(before.services.map(({ child }) => once(child, 'exit')));
   console.log('all services were killed');
 
+  // A real service lists all hosts as its seeds, and so waits for the other files.
+  console.log('the first restarts without seeds, so it warns that its file may be old');
   const after = await startAll();
   for (const service of after.services) await service.says(/dark-mode is true/);
   console.log('all services restarted: the flag is still there');

@@ -184,7 +184,8 @@ export class RingKeys {
     const before = keyManager.store.keys;
     const revokes = revokesKey(before, onCall(before, call, NO_MOMENT));
     // The call cannot part us from members that refuse all our keys, and is how a member that was shut out returns.
-    if (revokes && !absent.isMajority(undefined, false)) throw noMajority(this.#context);
+    // It cannot wait for closed ports to be found, so the earlier steps ask too, which starts that search.
+    if (!absent.isMajority(undefined, false) && revokes) throw noMajority(this.#context);
     const { keys } = keyManager.store.apply(call);
     const isSame =
       isSameList(before.ring, keys.ring) && isSameList(admittingKeys(before), admittingKeys(keys));

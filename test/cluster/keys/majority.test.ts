@@ -361,3 +361,22 @@ slow('a job that joins while the other side is only suspected takes it into acco
       else await assert.rejects(revoke(job), BLOCKED);
     });
 });
+
+test('a newcomer takes step 3 at its first call, once the ports of the failed half are closed', async () => {
+  await simulate({ nodes: 4, config }, async (world) => {
+    await world.sleep(10_000);
+    const [side, others] = [world.nodes.slice(0, 2), world.nodes.slice(2)];
+    await cutOff(world, ...side);
+    await spawnBeside(world, side);
+    await world.sleep(NOTICED_MS);
+    for (const it of others) it.crash();
+    world.heal();
+    await world.sleep(NOTICED_MS);
+    for (const step of ['add', 'use'] as const) {
+      for (const { db } of side) db.keyring[step](NEW);
+      await world.sleep(1_000);
+    }
+    for (const { db } of side) db.keyring.remove(OLD);
+    assert.equal(await admits(world, OLD), false);
+  });
+});
