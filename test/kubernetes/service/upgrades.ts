@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { kubectl } from '../sandbox/control-plane.ts';
 import type { Stage } from '../stage.ts';
+import { IdleTenants } from './idle-tenants.ts';
 import { RELEASED_IMAGE, releasedProjectIn } from './image.ts';
 import { askOps, pods, Shop } from './shop.ts';
 
@@ -21,6 +22,8 @@ export async function upgradedStatefulset(stage: Stage): Promise<void> {
 async function play(stage: Stage, kind: 'deployment' | 'statefulset'): Promise<void> {
   const manifests = join(releasedProjectIn(stage.shared), 'kubernetes');
   const shop = await Shop.start(stage, kind, { manifests, image: RELEASED_IMAGE });
+  const tenants = new IdleTenants();
+  await stage.step('idle tenants', () => tenants.visit('first'));
   await stage.step('a backup', async () => {
     const [pod] = await pods();
     const backup = await kubectl('exec', pod!.metadata.name, '--', 'networkdb', 'export');
@@ -30,14 +33,12 @@ async function play(stage: Stage, kind: 'deployment' | 'statefulset'): Promise<v
     await shop.beginRelease('shop:1', {});
     await shop.settled();
   });
-  await shop.change('a rollout without NETWORKDB_SILENT_SEEDS', 'orderly', async () => {
-    await kubectl('set', 'env', `${kind}/shop`, 'NETWORKDB_SILENT_SEEDS-');
-    await shop.settled();
-  });
+  await stage.step('half of the tenants change their plan', () => tenants.visit('second', 10));
   await shop.change(`going back to ${LAST_RELEASE}`, 'orderly', async () => {
-    await shop.beginRelease(RELEASED_IMAGE, { NETWORKDB_SILENT_SEEDS: 'wait' });
+    await shop.beginRelease(RELEASED_IMAGE, {});
     await shop.settled();
     for (const pod of await pods())
       assert.ok((await askOps(pod, 'metrics')).includes(`version="${LAST_RELEASE}.`));
   });
+  await stage.step('every tenant has its plan', () => tenants.visit('third'));
 }
