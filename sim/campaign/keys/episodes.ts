@@ -244,7 +244,8 @@ class Episode {
         ...(isSaved && { key: service.newKey(), save: this.#saver(node) }),
       })
       .catch((error: unknown) => this.#failed(error));
-    if (result === null) return;
+    // A finished rotation resolves even if its caller ends during the last write of its key file.
+    if (result === null || !node.isRunning) return;
     service.count('keys: rotations');
     for (const { db, isRunning, name } of running) {
       if (!isRunning || result.missing.includes(name) || db.members().length === 1) continue;

@@ -152,10 +152,13 @@ export async function rotateKey(
     throw error;
   });
   const { file } = context.keyManager;
-  const isSaved = file && new Promise<void>((resolve) => file.afterWrites(resolve));
+  /** The rotation is over, so the end of this member only ends the wait. */
+  const whileOpen = (work: Promise<void>) =>
+    waiters.track('a key rotation', work).catch(() => false);
+  const isSaved = file && whileOpen(new Promise((resolve) => file.afterWrites(resolve)));
   if (firstSave === undefined) return isSaved?.then(() => result) ?? result;
   // A partition may have begun meanwhile, and the larger side then still needs the old key.
-  const mayEnd = rotation.isRevoking || (await confirmSaving().catch(() => false));
+  const mayEnd = rotation.isRevoking || (await whileOpen(confirmSaving()));
   if (mayEnd !== false) await saveLast();
   await isSaved;
   return result;

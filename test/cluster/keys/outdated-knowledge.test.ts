@@ -260,3 +260,17 @@ slow('all members start after a power cut at any moment of a revocation', async 
     });
   }
 });
+
+test('a rotation settles if its caller crashes during the last write of its key file', async () => {
+  await simulate({}, async (world) => {
+    const files = new MemoryFiles({ syncMs: 300 });
+    files.set('/keys', A);
+    const node = await world.spawn({ config: { encryption: { keyFile: '/keys' } }, files });
+    let isSettled = false;
+    void Promise.allSettled([node.db.rotateKey({ revoke: false })]).then(() => (isSettled = true));
+    await world.sleep(100);
+    assert.ok(primaryOf(node) !== keyFingerprint(A) && !isSettled);
+    node.crash();
+    await world.until(() => isSettled, { withinMs: 2_000 });
+  });
+});
