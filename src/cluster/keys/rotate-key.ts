@@ -184,11 +184,10 @@ function finishing(
 
 /** The keys with which processes are meant to join: that of the latest `rotateKey({ key })`, or else the operator's. */
 function presentKeys(keys: KeyState): RingKey[] {
-  // A peer whose file lists the key of an aborted rotation makes it a learnt one here.
+  // A rotation's key can be a learnt one before the members use it, and after the rotation was aborted.
   const { newKey, step } = keys.state;
-  const learnt = keysWith(keys, 'learnt').filter(
-    (it) => step !== 'stopped' || it.fingerprint !== newKey,
-  );
+  const isUnused = step === 'added' || step === 'stopped';
+  const learnt = keysWith(keys, 'learnt').filter((it) => !isUnused || it.fingerprint !== newKey);
   return learnt.length > 0 ? learnt.slice(-1) : operatorKeys(keys);
 }
 

@@ -274,3 +274,23 @@ test('a rotation settles if its caller crashes during the last write of its key 
     await world.until(() => isSettled, { withinMs: 2_000 });
   });
 });
+
+test('no list is saved without the present key while the new one is only added', async () => {
+  await simulate({ nodes: 2, config }, async (world) => {
+    const files = new MemoryFiles();
+    files.set('/keys', A);
+    const first = await world.spawn({ files, config: { encryption: { keyFile: '/keys' } } });
+    const second = world.node('n1');
+    const lists: string[][] = [];
+    // This write is so slow that the other change begins meanwhile, and its key file follows the store.
+    const save = (keys: string[]) => second.sleep(5_000).then(() => lists.push(keys));
+    await Promise.allSettled([
+      second.db.rotateKey({ revoke: true, key: C, save }),
+      first.db.rotateKey({ revoke: true, key: B, save: (keys) => files.set('/keys', keys.join()) }),
+    ]);
+    assert.deepEqual(lists.slice(0, 2), [
+      [A, C],
+      [A, B],
+    ]);
+  });
+});
