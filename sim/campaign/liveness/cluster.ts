@@ -92,7 +92,18 @@ export class LivenessCluster {
     return instance;
   }
 
-  /** Starts a process, which joins and runs the application. Its seeds are all others, sick or not. */
+  /**
+   * All others, sick or not. But a member waits while its silent seeds outnumber the ready ones, because that looks like
+   * the smaller side of a partition. The operator then takes them off the list.
+   */
+  #seedsFor(instance: Instance): string[] {
+    const others = this.fleet.instances.filter((it) => it !== instance);
+    const heard = others.filter(({ node }) => !this.dead.has(node.name));
+    const isOutnumbered = others.length > 2 * heard.length;
+    return (isOutnumbered ? heard : others).map(({ node }) => node.host);
+  }
+
+  /** Starts a process, which joins and runs the application. */
   async #start(start: Start = {}): Promise<Instance> {
     const { fleet } = this;
     const instance = await fleet.start(start);
@@ -179,7 +190,7 @@ export class LivenessCluster {
     const { fleet, plan } = this;
     const { node } = instance;
     const name = fleet.networks[0] as string;
-    const seeds = fleet.instances.filter((it) => it !== instance).map((it) => it.node.host);
+    const seeds = this.#seedsFor(instance);
     const size = plan.core + plan.sick.length + 1;
     try {
       // As `joinCluster()` does, give the seeds two seconds, and go on calling them in the background.
