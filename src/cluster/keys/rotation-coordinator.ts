@@ -318,12 +318,14 @@ export class RotationCoordinator {
     const isBlocked = step === 'added' && unable.length > 0;
     if (isBlocked && !isByFile) return this.#refuse(unable);
     // An answer from before the news of a failure does not say whether its sender still sees a majority.
-    const since = this.#context.ports.clock.now() - NEWS_MS;
-    const isNews = (it: MemberRecord): boolean => it.state === 'dead' && it.stateChangedAt > since;
-    if (this.#needsMajority() && [...this.#tokens.keys()].some(isNews)) this.#followed.clear();
+    // So the members answer anew, and get the time for that even if the step is overdue.
+    const failureAgeMs = this.#needsMajority() ? this.#failureAgeMs() : Infinity;
+    if (failureAgeMs < NEWS_MS) this.#followed.clear();
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
-    const isOverdue = this.#stepAgeMs() >= this.#stepTimeoutMs();
+    const isOverdue =
+      this.#stepAgeMs() >= this.#stepTimeoutMs() &&
+      failureAgeMs >= NEWS_MS + this.#scaled(FULL_ROUND_MS);
     // A rotation by file waits for new processes too, because they may lack the new key, and nobody may send it to
     // them.
     const isOpen = isByFile || this.#stepAgeMs() < LATECOMER_MS;
@@ -512,6 +514,13 @@ export class RotationCoordinator {
    */
   #scaled([minMs, maxMs]: readonly [number, number]): number {
     return Math.min(maxMs, Math.max(minMs, this.#stepAgeMs() / 10));
+  }
+
+  /** How long ago the latest of the members that take part was declared dead. */
+  #failureAgeMs(): number {
+    const dead = [...this.#tokens.keys()].filter(({ state }) => state === 'dead');
+    const latest = dead.reduce((time, it) => Math.max(time, it.stateChangedAt), -Infinity);
+    return this.#context.ports.clock.now() - latest;
   }
 
   #stepAgeMs(): number {

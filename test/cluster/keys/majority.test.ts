@@ -327,7 +327,8 @@ slow(
 slow(
   'a newcomer gives no half a majority for step 3 in the files, whoever notices the partition first',
   async () => {
-    for (const seed of seedsUpTo(9))
+    // With these, the last failure is noticed just before the step is overdue.
+    for (const seed of new Set([8, 27, ...seedsUpTo(9)]))
       await simulate({ seed, nodes: 0, network: { latencyMs: 5, jitterMs: 40 } }, async (world) => {
         const files = new MemoryFiles();
         files.set('/keys', OLD);
