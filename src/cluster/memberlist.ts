@@ -296,10 +296,12 @@ export class Memberlist implements AsyncDisposable {
     const result = await rotateKey(this.#parts, this.#openState.waiters, questions, options);
     if (!options.revoke) return result;
     // The rotation is over, so a close meanwhile only ends the questions.
-    const { absent } = await this.#whileOpen('a key rotation', askWitnesses(this.#parts)).catch(
-      () => ({ absent: this.#parts.absent.names() }),
+    const { absent } = this.#parts;
+    const asked = [askWitnesses(this.#parts).then((it) => it.absent), absent.reportedNames()];
+    const away = await this.#whileOpen('a key rotation', Promise.all(asked)).catch(() =>
+      absent.names(),
     );
-    const missing = new Set([...result.missing, ...absent]);
+    const missing = new Set([...result.missing, ...away.flat()]);
     return Object.freeze({ ...result, missing: Object.freeze([...missing].sort()) });
   }
 

@@ -153,6 +153,8 @@ export class Service extends Stage {
   async #join(pod: Pod, listed: readonly Pod[] = this.pods): Promise<void> {
     const seeds = listed.filter((other) => other !== pod).map(({ host }) => host);
     if (seeds.length > 0) await outcomeOf(pod.node.db.join(seeds));
+    // Newcomers are told only of the failed members that were on a network, as every service's are.
+    await outcomeOf(pod.node.db.joinNetwork('api', { waitForSync: false }));
   }
 
   #below(limit: number): number {

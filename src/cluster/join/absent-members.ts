@@ -85,6 +85,18 @@ export class AbsentMembers {
     return [...this.#failed(), ...this.#inherited()].map(({ name }) => name).sort();
   }
 
+  /** The members that had failed before we came, and whose ports are not closed. After a deploy, nobody else names them. */
+  async reportedNames(): Promise<string[]> {
+    const { delegates, pinger } = this.#context;
+    const isClosed = (peer: Peer): Promise<boolean> =>
+      new Promise((resolve) =>
+        pinger.streamPing(peer, CLOSED_MS, (outcome) => resolve(outcome === 'refused')),
+      );
+    const reported = delegates.absences?.reported() ?? [];
+    const closed = await Promise.all(reported.slice(0, MAX_PINGS).map(isClosed));
+    return reported.filter((_, at) => closed[at] !== true).map(({ name }) => name);
+  }
+
   silentSeeds(): string[] {
     return this.#otherHosts(this.#context.seeds.unansweredHosts(), []);
   }
@@ -225,6 +237,9 @@ function countEarlier(some: readonly Pick<Run, 'name' | 'listedAt'>[], time: num
 
 const MAX_RUNS = 2048;
 const PING_MS = 3000;
+/** A closed port refuses a connection within this time. */
+const CLOSED_MS = 1000;
+const MAX_PINGS = 64;
 const RETRY_MS = 10_000;
 /** Members that we have listed within this time of each other have come together, as in the answer to our join. */
 const TOGETHER_MS = 1000;

@@ -6,6 +6,8 @@ export interface AbsenceRecord {
   failed(): readonly { readonly name: string; readonly isReplaced?: boolean }[];
   /** The members that had failed before this node came, and that had left its side without a majority. */
   inherited(): readonly InheritedFailure[];
+  /** All members that had failed before this node came, unless they are known to have ended. */
+  reported(): readonly Pick<InheritedFailure, 'name' | 'address'>[];
   /** The clock time of a member's last answer to a probe. Without a key, that is the only sign of life that is kept. */
   heardAt(member: string): number;
   /** The members that have left or were forgotten, also before this node came. */

@@ -381,3 +381,29 @@ test('a newcomer takes step 3 at its first call, once the ports of the failed ha
     assert.equal(await admits(world, OLD), false);
   });
 });
+
+test('a revocation names whom it shuts out, also after a deploy has replaced all witnesses', async () => {
+  await simulate({ nodes: 5, config }, async (world) => {
+    for (const { db } of world.nodes) await db.joinNetwork('shop');
+    await world.sleep(10_000);
+    const side = world.nodes.slice(0, 3);
+    await cutOff(world, ...side);
+    for (const old of [...side]) {
+      await (await spawnBeside(world, side)).db.joinNetwork('shop');
+      await old.stop();
+      side.shift();
+      await world.sleep(10_000);
+    }
+    assert.deepEqual((await revoke(side[0]!)).missing, ['n4', 'n5']);
+  });
+});
+
+test('a job does not name a member that had crashed before it came', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    for (const { db } of world.nodes) await db.joinNetwork('shop');
+    await world.sleep(10_000);
+    world.node('n3').crash();
+    await world.sleep(NOTICED_MS);
+    assert.deepEqual((await revoke(await world.spawn())).missing, []);
+  });
+});
