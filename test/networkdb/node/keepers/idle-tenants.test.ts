@@ -10,7 +10,8 @@ const [MEMBERS, TENANTS] = smallOr([15, 200], [300, 4_000]);
 const FIRST_MEMBERS = 8;
 /** Each member has a periodic push/pull within this time. */
 const WINDOW_MS = 150_000;
-const SETTLE_MS = 60_000;
+/** The first members have gossiped the last of the visits after this time. */
+const SETTLE_MS = smallOr(60_000, 180_000);
 
 slow('an idle tenant has two copies, and adds next to nothing to the traffic', async (t) => {
   await simulate({ seed: 1, nodes: FIRST_MEMBERS, trace: { maxLines: 10 } }, async (world) => {
