@@ -270,7 +270,12 @@ class Episode {
     const isOurs = result.fingerprint === keyFingerprint(key);
     service.check('resolved', isOurs, 'a revocation resolved with another key');
     const older = service.pods.filter((pod) => !this.#newcomers.includes(pod));
-    const isMost = 2 * result.missing.length > older.length;
+    // A member that was cut off after it had got the key is missing too, but is not shut out.
+    const hasKey = ({ db }: Pod['node']): boolean =>
+      db.keyring.list().some(({ fingerprint }) => fingerprint === result.fingerprint);
+    const spared = older.filter((it) => it.node.isRunning && hasKey(it.node));
+    const shutOut = result.missing.filter((name) => !spared.some((it) => it.name === name));
+    const isMost = 2 * shutOut.length > older.length;
     service.check('together', !isMost, 'a revocation has shut most of the members out');
     const beside = this.#sideOf(caller).filter((pod) => older.includes(pod));
     const hasWon = this.#newcomers.length === 0 || 2 * beside.length > older.length;

@@ -23,7 +23,7 @@ export async function confirmSaving(context: Context): Promise<void> {
     const { doubters, silent } = await askWitnesses(context);
     // A stall may be reported only after the answers that waited for its end.
     const isFresh = loopHealth.lastLong === stall && clock.now() - askedAt < ANSWER_MS + PAUSE_MS;
-    if (isFresh && doubters.length + silent.length === 0 && context.absent.isMajority()) break;
+    if (isFresh && doubters.length + silent.length === 0 && !context.absent.isOutnumbered) break;
     if (listening.now() >= end) throw noMajority(context, doubters, silent);
     await sleep(clock, PAUSE_MS, context.queries.stopped);
   }

@@ -407,3 +407,15 @@ test('a job does not name a member that had crashed before it came', async () =>
     assert.deepEqual((await revoke(await world.spawn())).missing, []);
   });
 });
+
+test('a member that suspects all others saves no list', async () => {
+  await simulate({ nodes: 3, config }, async (world) => {
+    const { db } = world.node('n1');
+    await world.sleep(10_000);
+    world.partition([['n1']]);
+    await world.until(() => db.members().filter(({ state }) => state === 'alive').length === 1);
+    const lists: string[][] = [];
+    await assert.rejects(db.rotateKey({ revoke: true, save: (keys) => lists.push(keys) }), BLOCKED);
+    assert.deepEqual(lists, []);
+  });
+});
