@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+
 import { LAST_RELEASE } from '../../testkit/released.ts';
 import type { Command, CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, numbersOf, UsageError } from '../../testkit/report/command.ts';
@@ -52,6 +54,7 @@ async function run(values: CommandValues): Promise<number> {
   const saves = numberOf(values, 'saves', 1_500, { min: 1, max: 100_000 });
   const runs = runsOf(values);
   if (process.platform !== 'linux') throw new UsageError('this benchmark needs Linux');
+  if (!existsSync('dist/index.js')) throw new UsageError('run npm run build first');
   const starts = rows.filter((row) => row !== 'busy' && row !== 'saves');
   const needsRedis = (starts.length > 0 && sides.includes('Redis')) || rows.includes('saves');
   console.log(

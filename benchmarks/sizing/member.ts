@@ -3,7 +3,8 @@ import { openSync, readSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import type { NetworkDB, Table } from '../../src/index.ts';
-import type { Release } from '../../testkit/released.ts';
+import { importEntry } from '../../testkit/entry-points.ts';
+import type { Release, Released } from '../../testkit/released.ts';
 import { loadRelease } from '../../testkit/released.ts';
 import type { TableSize } from './sessions.ts';
 import { SESSION_LIFE_MS, sessionOf } from './sessions.ts';
@@ -21,7 +22,10 @@ const OPEN_REQUESTS = 40_000;
 const FIELDS_PER_REQUEST = 120;
 
 const release = process.argv[2] as Release | undefined;
-const library = await (release === undefined ? import('../../src/index.ts') : loadRelease(release));
+// The built package, because Node needs memory to run the sources.
+const library = await (release === undefined
+  ? importEntry<Released>('dist', 'index.js')
+  : loadRelease(release));
 const schedule = openSync(`/proc/self/task/${process.pid}/schedstat`, 'r');
 const line = Buffer.alloc(64);
 

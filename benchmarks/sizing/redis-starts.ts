@@ -107,7 +107,8 @@ class Server {
     return {
       cpuMs: 1_000 * (await this.info(...CPU_FIELDS.map((field) => `used_cpu_${field}`))),
       peakBytes: peakBytesOf(this.child.pid),
-      sentBytes: await this.info('total_net_repl_output_bytes'),
+      // Only the sum of both sides is shown, and the sender does not count what its child process sends.
+      sentBytes: await this.info('total_net_repl_input_bytes'),
     };
   }
 
