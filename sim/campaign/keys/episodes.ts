@@ -270,10 +270,8 @@ class Episode {
     const isOurs = result.fingerprint === keyFingerprint(key);
     service.check('resolved', isOurs, 'a revocation resolved with another key');
     const older = service.pods.filter((pod) => !this.#newcomers.includes(pod));
-    // A member that was cut off after it had got the key is missing too, but is not shut out.
-    const hasKey = ({ db }: Pod['node']): boolean =>
-      db.keyring.list().some(({ fingerprint }) => fingerprint === result.fingerprint);
-    const spared = older.filter((it) => it.node.isRunning && hasKey(it.node));
+    // A member that was cut off after it had begun to use the key is missing too, but is not shut out.
+    const spared = older.filter((it) => it.node.isRunning && primaryOf(it) === result.fingerprint);
     const shutOut = result.missing.filter((name) => !spared.some((it) => it.name === name));
     const isMost = 2 * shutOut.length > older.length;
     service.check('together', !isMost, 'a revocation has shut most of the members out');
