@@ -13,7 +13,7 @@ export interface KeeperHooks {
   /** Asks a member to keep a network for a flush, even in a deploy. @returns whether an answer is due */
   recruitFor(network: string, need: Need): boolean;
   /** A flush has resolved with its writes on this host alone. */
-  warnOfOneCopy(network: string): void;
+  warnOfOneCopy(network: string, holders: readonly string[]): void;
   /** Whether a keeper may store one more entry. */
   hasRoomFor(network: string, bytes: number): boolean;
   /** A keeper has refused a write for lack of room. */

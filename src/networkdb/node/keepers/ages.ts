@@ -9,9 +9,11 @@ const TOGETHER_MS = 1_000;
 export class Ages {
   readonly #state: Uses<'clock' | 'nodes'>;
   readonly #upSince = new WeakMap<object, number>();
+  readonly #startedAt: number;
 
   constructor(state: Uses<'clock' | 'nodes'>) {
     this.#state = state;
+    this.#startedAt = state.clock.now();
   }
 
   arrived(member: string): void {
@@ -28,8 +30,16 @@ export class Ages {
   /** Those of some members that are new, and under half as old as the oldest. */
   newcomers(members: readonly string[]): Set<string> {
     const oldest = members.reduce((most, it) => Math.max(most, this.#ageOf(it)), 0);
-    const limit = Math.min(oldest / 2, SETTLED_MS) - TOGETHER_MS;
-    return new Set(members.filter((it) => this.#ageOf(it) < limit));
+    return new Set(members.filter((it) => this.#isNewBeside(it, oldest)));
+  }
+
+  /** Whether a member is new, and under half as old as this node. */
+  seemsJob(member: string): boolean {
+    return this.#isNewBeside(member, this.#state.clock.now() - this.#startedAt);
+  }
+
+  #isNewBeside(member: string, otherAgeMs: number): boolean {
+    return this.#ageOf(member) < Math.min(otherAgeMs / 2, SETTLED_MS) - TOGETHER_MS;
   }
 
   #ageOf(member: string): number {

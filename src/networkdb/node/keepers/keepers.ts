@@ -250,11 +250,11 @@ export class Keepers implements KeeperHooks {
     return this.recruiter.isAsking(network);
   }
 
-  warnOfOneCopy(network: string): void {
+  warnOfOneCopy(network: string, holders: readonly string[]): void {
     const { attachments, nodes } = this.#parts.state;
     const own = attachments.held(network);
-    const hasOthers = attachments.memberCount(network) < nodes.activeCount + nodes.failedCount;
-    if (own !== undefined && hasOthers && this.#mayAct) this.recruiter.warnOfOneCopy(own);
+    const hasOthers = holders.length + 1 < nodes.activeCount + nodes.failedCount;
+    if (own !== undefined && hasOthers && this.#mayAct) this.recruiter.warnOfOneCopy(own, holders);
   }
 
   wake(network: string): void {

@@ -3,6 +3,7 @@ import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent, runsRelease3 } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -47,10 +48,8 @@ type Parts = Pick<
 
 /** At a stop, a member that has agreed gets this long to show up as a holder. */
 const ANSWER_MS = 1_000;
-/** A holder that may return from a stop, or start with this node, gets this long for that. So a deploy copies nothing, unless a flush needs the copy. */
+/** A holder that may return from a stop and is no job, or may start with this node, gets this long for that. So a deploy copies nothing, unless a flush needs the copy. */
 const DEPLOY_MS = 30_000;
-/** There is one such wait within this time, or a job that comes and goes would keep a network at one copy. */
-const DEPLOYS_APART_MS = 120_000;
 /** The most members that are asked within `ROUND_MS`, or at a stop unless most hang. When a whole cluster stops, everybody refuses. */
 const MAX_ASKED = 6;
 /** A member that has refused a network, or is stuck, is not asked again within this time. */
@@ -76,8 +75,6 @@ interface Search {
   /** Whether a member has refused since the network last had enough copies, and whether that has been reported. */
   refusal: 'none' | 'heard' | 'reported';
   notBefore: number;
-  /** When the last wait for a deploy began. */
-  deployedAt: number;
   deployEndsAt: number;
   pauseMs: number;
   hasLostHolder: boolean;
@@ -102,7 +99,6 @@ export class Recruiter {
       asking: null,
       refusal: 'none',
       notBefore: -Infinity,
-      deployedAt: -Infinity,
       deployEndsAt: -Infinity,
       pauseMs: 0,
       hasLostHolder: false,
@@ -132,13 +128,11 @@ export class Recruiter {
     return asking !== null && !this.#parts.state.attachments.isHolder(network, asking.member);
   }
 
-  /** Asks nobody for as long as the other holders of a deploy may need to start. */
+  /** Asks nobody for as long as the other holders of a deploy may need to start, unless a copy is lacking already. */
   awaitDeploy(network: string): void {
     const search = this.#searches.of(network);
-    const now = this.#parts.state.clock.now();
-    if (now - search.deployedAt < DEPLOYS_APART_MS) return;
-    search.deployedAt = now;
-    search.deployEndsAt = now + DEPLOY_MS;
+    if (search.scarceSince === null)
+      search.deployEndsAt = this.#parts.state.clock.now() + DEPLOY_MS;
   }
 
   /** Call this when another holder has gone. @param mayReturn - whether a restart would make it a holder again */
@@ -150,7 +144,7 @@ export class Recruiter {
     search.askedAt.delete(holder);
     if (search.asking?.member === holder) search.asking = null;
     if (nodes.get(holder)?.state === 'left')
-      return mayReturn ? this.awaitDeploy(network) : undefined;
+      return mayReturn && !this.ages.seemsJob(holder) ? this.awaitDeploy(network) : undefined;
     if (nodes.isFailed(holder) || isEarly) this.#doubt(holder);
     search.pauseMs = isEarly
       ? Math.min(Math.max(MIN_PAUSE_MS, 2 * search.pauseMs), MAX_PAUSE_MS)
@@ -198,20 +192,21 @@ export class Recruiter {
   }
 
   /** Call this when a flush has resolved on one host. It warns if the cluster has another that should have the writes. */
-  warnOfOneCopy(own: OwnAttachment): void {
-    const { attachments, options, replica, warn } = this.#parts.state;
+  warnOfOneCopy(own: OwnAttachment, holders: readonly string[]): void {
+    const { attachments, localName, options, replica, warn } = this.#parts.state;
     const { network } = own;
     if (options.copies === 1 || !this.#isWanted(own)) return;
-    const failedKeepers = replica.failureReports
-      .holders(network)
-      .map(({ name }) => name)
-      .filter((it) => attachments.peer(it, network)?.keeps !== undefined);
+    // A member that has ended, or ran on this host, may only be restarting.
+    const isMissed = ({ address, hasEnded, name }: FailedHolder): boolean =>
+      attachments.peer(name, network)?.keeps !== undefined ||
+      (!hasEnded && address.host !== this.#hostOf(localName));
+    const failed = replica.failureReports.holders(network).filter(isMissed);
     const others = this.#helpful(network, [
       ...this.#passedOver(network),
-      ...failedKeepers,
+      ...failed.map(({ name }) => name),
       ...this.#bystanders(network),
     ]);
-    if (others.length > 0) warn.flushedOneCopy(network, others);
+    if (others.length > 0) warn.flushedOneCopy(network, others, holders.length + 1);
   }
 
   /** Begins the search of a node that is stopping, which asks even if it would otherwise ask nobody. */

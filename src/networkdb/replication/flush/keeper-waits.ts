@@ -162,7 +162,7 @@ export class KeeperWaits {
     };
     const resolved = (holders: readonly string[]): void => {
       if (tables === undefined) known.flushedUpTo = Math.max(known.flushedUpTo, lastingUpTo);
-      if (!holders.some(isElsewhere)) keepers.warnOfOneCopy(network);
+      if (!holders.some(isElsewhere)) keepers.warnOfOneCopy(network, holders);
     };
     return {
       involvesKeepers: true,

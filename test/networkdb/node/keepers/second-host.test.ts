@@ -143,6 +143,45 @@ for (const options of [{}, { suspects: 'skip' }, { members: 1 }] as const)
     },
   );
 
+for (const [state, options, cutMs] of [
+  ['is silent', { members: 1 }, 0],
+  ['has failed', {}, 15_000],
+] as const)
+  slow(`a flush that only a worker on its own host confirms warns that the other ${state}`, () =>
+    withHosts(
+      async ({ held, hosts: [writer, other], world }) => {
+        const messages: string[] = [];
+        writer.db.on('warning', (it) => it.code === 'WARN_ONE_COPY' && messages.push(it.message));
+        const worker = await world.spawn({ host: writer.host, config: { bindPort: 0 } });
+        for (const { db } of [other, worker]) await db.joinNetwork('tenant');
+        await flushed(held, 'deny');
+        world.partition([[other]]);
+        await world.sleep(cutMs);
+        assert.deepEqual((await flushed(held, 'allow', options)).holders, [worker.name]);
+        assert.match(messages.join(), new RegExp(`\\(${other.name}\\).* members: 2 to fail`));
+        await assert.rejects(flushed(held, 'log', { members: 2, timeoutMs: 3_000 }), {
+          code: 'ERR_TIMEOUT',
+        });
+      },
+      { configs: [{}, {}] },
+    ),
+  );
+
+slow(
+  "a script's first write outlasts the loss of the only member just after the script's stop",
+  () =>
+    withHosts(async ({ hosts: [member, , , joiner], world }) => {
+      await world.sleep(10_000);
+      const script = await world.spawn();
+      const { holders } = await flushed(await script.db.joinNetwork('tenant'), 'allow');
+      assert.deepEqual(holders, [member.name]);
+      await script.stop();
+      await world.sleep(1_000);
+      vanish(world, member);
+      assert.equal(await ingressAt(joiner), 'allow');
+    }),
+);
+
 slow('the delete of a last entry reaches a second host beside a silent keeper', async () => {
   await withHosts(async ({ held, hosts: [writer, keeper, , joiner], world }) => {
     await flushed(held, 'deny');
