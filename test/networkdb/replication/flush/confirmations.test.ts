@@ -240,7 +240,8 @@ slow('a member by whose date an entry has long expired does not hold up a flush'
       b.node.setDateOffset(86_400_000);
       a.network.table('leases', utf8(), { lifetime, ttlMs: 2_000 }).set('key', 'value');
       const { holders, missing } = await a.network.flush({ timeoutMs: 2_000 });
-      assert.deepEqual([holders, missing, a.warnings], [[], [b.node.name], ['WARN_CLOCK_BEHIND']]);
+      const warnings = ['WARN_CLOCK_BEHIND', ...(lifetime === 'network' ? ['WARN_ONE_COPY'] : [])];
+      assert.deepEqual([holders, missing, a.warnings], [[], [b.node.name], warnings]);
     });
   }
 });
