@@ -82,6 +82,8 @@ export class Fleet {
   readonly #hosts: string[] = [];
   /** The machines that have vanished, with the names of their members. */
   readonly #vanished = new Map<string, string>();
+  /** The processes that ran when the first of those machines vanished. */
+  #witnesses: readonly Instance[] = [];
   #brokenPath: [string, string] | null = null;
   #started = 0;
   #ending = 0;
@@ -260,6 +262,7 @@ export class Fleet {
     this.#retire(instance);
     service.killed();
     if (vanishes) {
+      if (this.#vanished.size === 0) this.#witnesses = [...this.instances];
       this.#vanished.set(node.host, node.name);
       this.#cutOff(node.host);
     }
@@ -288,8 +291,11 @@ export class Fleet {
     }
   }
 
-  get vanishedCount(): number {
-    return this.#vanished.size;
+  /** Whether the vanished machines are surely too few to block a revocation. Newcomers cannot outvote them. */
+  get hasMajority(): boolean {
+    const { size } = this.#vanished;
+    const witnesses = this.instances.filter((it) => this.#witnesses.includes(it));
+    return size === 0 || size < Math.min(this.instances.length / 2, witnesses.length);
   }
 
   /** Ends cuts and partitions. Vanished machines stay away. */

@@ -110,7 +110,7 @@ export async function repeatRevocation(fleet: Fleet): Promise<void> {
 
 /** A revocation needs a majority. The closed ports of a machine that is on again show that no member runs there. */
 async function regainMajority(fleet: Fleet): Promise<void> {
-  if (2 * fleet.vanishedCount < Math.max(1, fleet.instances.length)) return;
+  if (fleet.hasMajority) return;
   fleet.switchOn(() => true);
   await fleet.world.sleep(FOLLOW_MS);
 }
