@@ -126,9 +126,11 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
             name !== life.name && left.members.includes(name);
           const isLast = others.length === 0 || !peersAt(stay, over.n).some(isTaker);
           if (isLast && life.start.disk !== null) continue;
-          const kept = (isLast ? history.of('kept') : []).filter(
-            (it) => it.n > left.n && it.atMs <= left.atMs + KNOWN_MS && it.network === network,
-          );
+          const kept = history
+            .of('kept')
+            .filter(
+              (it) => it.n > left.n && it.atMs <= left.atMs + KNOWN_MS && it.network === network,
+            );
           const versions = versionsIn(stay, () => true);
           // Where nobody has opened the lasting table, a deleted value is no loss.
           const copies = [...reads, ...kept].filter((read) => LASTING in read.tables);

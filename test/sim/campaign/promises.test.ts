@@ -416,6 +416,14 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.read('b', { settings: [] });
     s.read('c', { settings: isKept ? [entry] : [] });
   },
+  'handed: only a keeper has the last write': (s, isKept) => {
+    const entry = s.set('a', 'settings', 'v');
+    s.tell('c', { kind: 'exited', network });
+    s.tell('a', { kind: 'leaving' });
+    s.tell('a', { kind: 'left', error: null, members: ALL });
+    s.read('b', { settings: [] });
+    s.tell('c', { kind: 'kept', network, tables: { settings: isKept ? [entry] : [] } });
+  },
   'handed: the last member wrote again after the delete that it saw': (s, isKept) => {
     const entry = s.set('c', 'settings', 'v');
     s.saw('c', 'settings', entry);
