@@ -67,13 +67,33 @@ function joiningReasons(fleet: Fleet): string[] {
     .flatMap((db) => Object.values(db.stats().tables.networks).map((it) => it.joiningReason ?? ''));
 }
 
-/** A join waits without a limit for a holder whose machine has vanished, or for most of its seeds, so the operator must step in. */
+/**
+ * A join waits without a limit for a holder whose machine has vanished, for most of its seeds, or for any seed while no
+ * member is ready. So the operator must step in.
+ */
 function endWaitsForHolders(fleet: Fleet): void {
   const reasons = joiningReasons(fleet);
   const isOutnumbered = reasons.some((it) => it.includes('more seeds are silent'));
+  const blocksStart = (host: string): boolean =>
+    firstStartReasons(fleet).some(
+      (it) => it.includes('without a limit') && it.split(/[ ,]/).includes(host),
+    );
   fleet.switchOn(
-    (name) => isOutnumbered || reasons.some((it) => it.includes(`networkdb forget ${name},`)),
+    (name, host) =>
+      isOutnumbered ||
+      reasons.some((it) => it.includes(`networkdb forget ${name},`)) ||
+      blocksStart(host),
   );
+}
+
+/** Why the members of those networks wait on which nobody is ready. */
+function firstStartReasons({ instances, networks }: Fleet): string[] {
+  const dbs = instances.map(({ node }) => node.db).filter((db) => db.node.isOpen);
+  return networks.flatMap((name) => {
+    const members = dbs.filter((db) => db.network(name) !== undefined);
+    if (members.some((db) => db.network(name)?.standing !== 'joining')) return [];
+    return members.map((db) => db.stats().tables.networks[name]?.joiningReason ?? '');
+  });
 }
 
 /** Reads everything until the history keeps every promise. @throws BreachError if waiting cannot help, or did not */

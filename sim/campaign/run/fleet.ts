@@ -282,9 +282,9 @@ export class Fleet {
   }
 
   /** Switches the vanished machines of some members on again. Nothing runs there, so their ports are closed. */
-  switchOn(isWanted: (member: string) => boolean): void {
+  switchOn(isWanted: (member: string, host: string) => boolean): void {
     for (const [host, member] of this.#vanished) {
-      if (!isWanted(member)) continue;
+      if (!isWanted(member, host)) continue;
       this.#vanished.delete(host);
       this.count('machines of silent holders switched on');
       this.heal();
