@@ -64,6 +64,8 @@ export interface EventFields {
   entering: OnNetwork;
   /** `joinNetwork()` has resolved. A read follows if it waited for the first sync. */
   entered: OnNetwork;
+  /** The member is past joining for the first time. That follows `entered` at once, unless the join did not wait. */
+  ready: OnNetwork;
   exited: OnNetwork;
 
   /** `value` is null for a delete. `before` and `after` are what `get()` returned. */

@@ -84,6 +84,8 @@ export const MESSAGE_RULES: readonly Rule[] = [
           if (arrivals(message, life) !== undefined) continue;
           // Members that have only just joined need not know of each other yet.
           if (Math.max(enteredAt(stay), enteredAt(sender)) > message.atMs - KNOWN_MS) continue;
+          // A member that is still joining is not there yet, and is told of nothing.
+          if (!during(stay, 'ready').some(({ n }) => n < message.n)) continue;
           if ((toldAt.get(life.id) ?? 0) > message.n) continue;
           yield `${life.id} never got ${messageText(message)}, and no messagesLost after it`;
         }

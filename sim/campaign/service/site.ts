@@ -39,6 +39,7 @@ export class Site {
     const { signal } = this.#ending;
     this.#caller = caller;
     this.network = network;
+    this.#awaitReadiness();
     this.tables = new Tables(caller, network, signal);
     this.messages = has('messages') ? new Messages(caller, network) : null;
     this.visitors = has('presence') ? new Visitors(caller, network, signal) : null;
@@ -101,5 +102,18 @@ export class Site {
     for (const channel of this.messages?.names ?? []) this.messages?.stopListening(channel);
     this.#ending.abort();
     this.network.leave();
+  }
+
+  #awaitReadiness(): void {
+    const { network } = this;
+    const review = (): void => {
+      if (network.standing === 'joining') return;
+      unfollow();
+      if (network.standing !== 'left')
+        this.#caller.record({ kind: 'ready', network: network.name });
+    };
+    const unfollow = network.node.onStanding(review);
+    this.#ending.signal.addEventListener('abort', () => unfollow());
+    review();
   }
 }

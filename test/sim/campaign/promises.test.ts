@@ -46,9 +46,10 @@ class Story {
     this.enter(life);
   }
 
-  enter(life: string): void {
+  enter(life: string, isReady = true): void {
     this.tell(life, { kind: 'entering', network });
     this.tell(life, { kind: 'entered', network });
+    if (isReady) this.tell(life, { kind: 'ready', network });
     this.tell(life, { kind: 'peers', network, names: ALL });
   }
 
@@ -487,6 +488,13 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.send('1');
     s.tell('a', { kind: 'end', isKilled: true });
     if (isKept) s.tell('b', { kind: 'lost', from: 'b', to: 'b', reason: 'missed' });
+  },
+  'doubted: a member that has joined again misses a message': (s, isKept) => {
+    s.tell('b', { kind: 'exited', network });
+    s.enter('b', !isKept);
+    s.listen('b');
+    s.wait(10_000);
+    s.send('1');
   },
   'unread: the sender is not told': (s, isKept) => {
     s.send('1', 'b');
