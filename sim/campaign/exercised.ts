@@ -128,6 +128,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'told: saw': 20000,
   'told: conflict': 500,
   'told: read': 3000,
+  'told: ready': 250,
   'told: exited': 30,
   'told: paused': 20,
   'told: left': 200,
