@@ -489,10 +489,12 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'end', isKilled: true });
     if (isKept) s.tell('b', { kind: 'lost', from: 'b', to: 'b', reason: 'missed' });
   },
-  'doubted: a member that has joined again misses a message': (s, isKept) => {
-    s.tell('b', { kind: 'exited', network });
-    s.enter('b', !isKept);
-    s.listen('b');
+  'doubted: a joiner with a new name misses a message': (s, isKept) => {
+    s.tell('b', { kind: 'end', isKilled: true });
+    s.tell('d', { kind: 'start', name: isKept ? 'b' : 'd', release: TODAY, disk: null });
+    s.tell('d', { kind: 'member' });
+    s.enter('d', false);
+    s.listen('d');
     s.wait(10_000);
     s.send('1');
   },

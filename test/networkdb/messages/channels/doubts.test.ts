@@ -277,3 +277,23 @@ slow(
     });
   },
 );
+
+// @shows defect-4
+test("a subscriber whose name Go's wire still refuses misses a message without a report", async () => {
+  await simulate({ nodes: 2, config: { wire: 'memberlist' } }, async (world) => {
+    const [sender, former] = await Promise.all(world.nodes.map((node) => reader(node)));
+    former!.node.crash();
+    await world.until(() => sender!.node.db.members().length === 1);
+    const { db } = await world.spawn({ name: former!.node.name, join: [sender!.node] });
+    const heard: string[] = [];
+    db.on('messagesLost', () => heard.push('a report'));
+    const network = await db.joinNetwork('shop', { waitForSync: false });
+    network.channel('changed', utf8()).subscribe(({ message }) => heard.push(message));
+    await world.sleep(5_000);
+    await sender!.channel.publish('early');
+    await world.sleep(120_000);
+    await sender!.channel.publish('late');
+    await world.sleep(1_000);
+    assert.deepEqual(heard, ['late']);
+  });
+});
