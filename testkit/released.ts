@@ -10,7 +10,7 @@ import type * as Today from '../src/index.ts';
  */
 
 /** The commit of each earlier release whose programs and members must keep working. */
-export const RELEASE_COMMITS = { '2.0': '04b67c549' } as const;
+export const RELEASE_COMMITS = { '3.0': '36767e6b7' } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
 

@@ -19,7 +19,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['networkdb/store/table-bytes', 'more memory than the process has left'],
   ],
   // A member with room takes the copy, and the report ends.
-  'second copies of other networks': [['networkdb/node/keepers/keepers', 'outgrows every budget']],
+  'second copies of other networks': [
+    ['networkdb/copies/keepers/keepers', 'outgrows every budget'],
+  ],
   // The oldest give way, and later writes and deletes still work.
   'keys and values of deleted and expired entries': [
     ['networkdb/replica/evictions', 'stay within a budget of their own'],

@@ -97,7 +97,15 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
-const ORDERED = ['memberlist', 'cluster', 'networkdb', 'networkdb/replication', ...GROUPS];
+const ORDERED = [
+  'memberlist',
+  'cluster',
+  'networkdb',
+  'networkdb/copies',
+  'networkdb/node',
+  'networkdb/replication',
+  ...GROUPS,
+];
 
 for (const layer of ORDERED.map((name) => `src/${name}`)) {
   test(`the folders of ${layer} import each other in one direction`, () => {
@@ -126,7 +134,7 @@ test('two folders that import each other are found, even if no two files do', ()
   assert.deepEqual(checkFolderCycles(files.slice(1), 'src/a'), []);
 });
 
-test('replication and the rules for Go are reached only through their index.ts', () => {
+test('replication, copies and the rules for Go are reached only through their index.ts', () => {
   assert.deepEqual(checkDoors(sources), []);
 });
 

@@ -6,7 +6,7 @@ import type { DoubtfulListener } from './moved-seeds.ts';
 /*
  * The reasons why a node must not start a cluster of its own yet, and their words. Each kind is a row of a table under
  * "The first member" in `docs/reference/readiness.md`, or "Standing" in `docs/internals/algorithms.md`.
- * `seed-blockers.ts` and `bootstrap-blockers.ts` find them, and `networkdb/node/readiness/seed-wait.ts` says how
+ * `seed-blockers.ts` and `bootstrap-blockers.ts` find them, and `networkdb/copies/readiness/seed-wait.ts` says how
  * long each holds a member up.
  */
 
@@ -18,7 +18,7 @@ export type BlockerOf<Kind extends Finding['kind']> = Extract<BootstrapBlocker, 
 
 interface Words {
   readonly text: string;
-  /** What the operator can do. `test/networkdb/node/readiness/ways-out.test.ts` follows this advice. */
+  /** What the operator can do. `test/networkdb/copies/readiness/ways-out.test.ts` follows this advice. */
   readonly cure: string;
 }
 

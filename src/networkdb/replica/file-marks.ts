@@ -3,9 +3,9 @@ import { ChangeLog } from '../store/change-log.ts';
 
 /*
  * A tables file says of each network whether another file may have later entries. A crash leaves no time for that, so
- * a running node keeps the number of the other files in its own (`node/keepers/other-files.ts`). A stop turns that into
+ * a running node keeps the number of the other files in its own (`copies/keepers/other-files.ts`). A stop turns that into
  * `old` if one of them goes on, and into 0 if none does. The next start reads the mark as a doubt
- * (`node/readiness/old-files.ts`), which ends when the node is ready.
+ * (`copies/readiness/old-files.ts`), which ends when the node is ready.
  */
 
 /** The mark of this name counts the other files that save networks which this one lacks. No network has that name. */

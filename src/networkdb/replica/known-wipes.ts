@@ -7,7 +7,7 @@ import type { TableClock } from '../store/table-clock.ts';
 import { dateOfTime } from '../store/table-clock.ts';
 
 /*
- * The latest wipe of each network (`node/keepers/wipes.ts`). A holder that has missed one may return at any time, so
+ * The latest wipe of each network (`copies/keepers/wipes.ts`). A holder that has missed one may return at any time, so
  * every node remembers them, saves them in its tables file, and tells each node that joins the cluster. They may
  * arrive in any order: a later wipe replaces an earlier one, and one that is undone stays so.
  */

@@ -4,7 +4,7 @@ import type { OwnAttachment } from '../replica/peers/attachments.ts';
 /** What a flush lacks: a holder on another host, or one with a tables file. */
 export type Need = 'host' | 'file';
 
-/** What replication asks of this node's keepers, and tells them (`node/keepers/keepers.ts`). */
+/** What replication asks of this node's keepers, and tells them (`copies/keepers/keepers.ts`). */
 export interface KeeperHooks {
   /** A holder asks this node to keep a network. @returns whether it is a holder now */
   asked(network: string, from: string, request: KeepRequest): boolean;

@@ -9,7 +9,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
-import type { Replica } from '../../networkdb/node/readiness/replicas.ts';
+import type { Replica } from '../../networkdb/copies/readiness/replicas.ts';
 import {
   cutOff,
   hostOf,
@@ -18,7 +18,7 @@ import {
   reasonOf,
   startHolders,
   startService,
-} from '../../networkdb/node/readiness/replicas.ts';
+} from '../../networkdb/copies/readiness/replicas.ts';
 
 const SEED = `${hostOf(1)}:7946`;
 

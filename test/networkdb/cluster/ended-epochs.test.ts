@@ -8,7 +8,7 @@ import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow, smallOr } from '../../support/slow.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 
 const AT_ONCE = { waitForSync: false } as const;
 const tableOf = (network: Network) => network.table('t', utf8());

@@ -9,7 +9,7 @@ import { simulate } from '../../../src/simulator/index.ts';
 import { LAST_RELEASE } from '../../../testkit/released.ts';
 import { needs } from '../../support/releases.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
-import { hostOf, joinAll, startReplica } from '../node/readiness/replicas.ts';
+import { hostOf, joinAll, startReplica } from '../copies/readiness/replicas.ts';
 
 /** Probes and push/pulls would each tell a member of a joiner. In a large cluster, both can take many seconds. */
 const ONLY_GOSSIP = { probe: { intervalMs: 600_000 }, pushPull: { intervalMs: 600_000 } };

@@ -5,7 +5,7 @@ import { losing } from '../../../sim/framework/loss.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 
 /* The guarantees that hold under loss, on a network that loses the segments of TCP as well as packets. */
 

@@ -5,7 +5,7 @@ import type { Network } from '../../../src/index.ts';
 import { bytes, utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { quickOr, slow } from '../../support/slow.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 
 /*
  * Shows the known defects and the limits that `docs/reference/guarantees.md` lists. If one of these tests fails because the defect

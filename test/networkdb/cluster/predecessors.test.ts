@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 
 import { simulate } from '../../../src/simulator/index.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 import { slow } from '../../support/slow.ts';
 
 slow(

@@ -5,7 +5,7 @@ import { utf8 } from '../../../src/index.ts';
 import type { Table, TableOptions } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 
 /*
  * Shows the outcomes that "Rare cases" in `docs/reference/failures.md` admits. If one of these tests fails because the case has

@@ -6,7 +6,7 @@ import type { TableOptions } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 
 const limits = { maxBytes: 10_000 };
 const KINDS: Record<string, TableOptions> = {

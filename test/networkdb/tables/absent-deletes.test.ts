@@ -6,7 +6,7 @@ import type { Table, TableOptions } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { joinAll } from '../node/readiness/replicas.ts';
+import { joinAll } from '../copies/readiness/replicas.ts';
 
 const LASTING = { lifetime: 'network' } as const;
 const EXPIRING = { ...LASTING, ttlMs: 600_000 };

@@ -162,7 +162,12 @@ function cyclesOf(targets: ReadonlyMap<string, readonly string[]>): string[] {
 }
 
 /** The folders that others may enter only through their index.ts. */
-const DOORS = ['src/memberlist/go/', 'src/networkdb/go/', 'src/networkdb/replication/'];
+const DOORS = [
+  'src/memberlist/go/',
+  'src/networkdb/copies/',
+  'src/networkdb/go/',
+  'src/networkdb/replication/',
+];
 
 /** Finds imports that get into one of those folders past its index.ts. */
 export function checkDoors(files: readonly SourceFile[]): string[] {

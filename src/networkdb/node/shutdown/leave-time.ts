@@ -2,7 +2,7 @@ import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { printable, TimeoutError } from '../../../runtime/index.ts';
 import type { Links } from '../../links/links.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Transfer } from '../../replication/index.ts';
+import type { Transfer } from '../../copies/index.ts';
 
 /*
  * The time limits of one leave. A step that sends data always gets a minimum time (`usualMs`). It then goes on as long

@@ -10,7 +10,7 @@ import { simulate } from '../../../../src/simulator/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
-import { joinAll } from '../readiness/replicas.ts';
+import { joinAll } from '../../copies/readiness/replicas.ts';
 
 const LASTS = { lifetime: 'network' } as const;
 const NO_BYTES = new Uint8Array(0);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { quickOr, slow } from '../../../support/slow.ts';
-import { joinAll } from '../../node/readiness/replicas.ts';
+import { joinAll } from '../../copies/readiness/replicas.ts';
 
 const config = { limits: { maxNodes: 4 }, tables: { reapEntryMs: 60_000 } };
 

@@ -23,7 +23,7 @@ import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
-import { joinAll } from '../../node/readiness/replicas.ts';
+import { joinAll } from '../../copies/readiness/replicas.ts';
 
 /* The initial sync on joining a network: peer selection, completeness and chunking. */
 

@@ -6,7 +6,7 @@ import type { Network } from '../../../../src/index.ts';
 import { NetworkDB } from '../../../../src/index.ts';
 import { silentTwin } from '../../../../src/cluster/join/blockers.ts';
 import { withoutTwins } from '../../../../src/cluster/join/ip-families.ts';
-import { outnumbering } from '../../../../src/networkdb/node/readiness/smaller-side.ts';
+import { outnumbering } from '../../../../src/networkdb/copies/readiness/smaller-side.ts';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';

@@ -1,6 +1,6 @@
 import type { KeepRequest } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { keyspacesFor } from '../../store/keyspaces.ts';
+import { sizeOf } from '../size.ts';
 
 /*
  * A large network must not land on a small worker. So the copies that are not the last share a budget, and the largest
@@ -29,12 +29,6 @@ interface SecondCopy {
   /** What is live here. */
   readonly entries: number;
   readonly bytes: number;
-}
-
-/** The size of this node's lasting entries of a network. */
-export function sizeOf({ store }: Uses<'store'>, network: string): Omit<KeepRequest, 'isLast'> {
-  const keyspaces = keyspacesFor(network, 'network');
-  return { entries: store.sizeOf(keyspaces), bytes: store.bytes.of(keyspaces) };
 }
 
 /** What a copy counts against `limits.maxKeptBytes`. */

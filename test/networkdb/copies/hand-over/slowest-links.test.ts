@@ -5,8 +5,8 @@ import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { atMost } from '../../../support/costs.ts';
 import { slow, smallOr } from '../../../support/slow.ts';
-import type { Member } from '../spread/outboxes/members.ts';
-import { fill, memberOf } from '../spread/outboxes/members.ts';
+import type { Member } from '../../replication/spread/outboxes/members.ts';
+import { fill, memberOf } from '../../replication/spread/outboxes/members.ts';
 
 interface Shape {
   readonly members: number;

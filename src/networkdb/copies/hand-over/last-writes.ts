@@ -1,7 +1,7 @@
 import type { WriteAck } from '../../../codec/index.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
-import type { Router } from '../spread/router.ts';
+import type { Router } from '../../replication/index.ts';
 import { sayComplete } from './completion.ts';
 import type { DepartureContext } from './departure.ts';
 import { Departure } from './departure.ts';

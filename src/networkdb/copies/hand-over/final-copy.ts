@@ -5,11 +5,8 @@ import { eventOf, bundled } from '../../replica/write.ts';
 import { addChecksum, emptyChecksum, encodeChecksum } from '../../store/checksums.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
-import type { SnapshotRange } from '../flush/reconcile-ranges.ts';
-import { encodeRanges, narrow, rangesOf } from '../flush/reconcile-ranges.ts';
-import type { Outbox } from '../spread/outboxes/outbox.ts';
-import type { OnAck } from '../spread/outboxes/table-lane.ts';
-import { countSent } from '../spread/outboxes/table-lane.ts';
+import type { OnAck, Outbox, SnapshotRange } from '../../replication/index.ts';
+import { countSent, encodeRanges, narrow, rangesOf } from '../../replication/index.ts';
 
 /*
  * A snapshot of a network's lasting entries, for a member that this node leaves behind. It asks the questions of a

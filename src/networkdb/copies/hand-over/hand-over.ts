@@ -4,10 +4,8 @@ import { TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
-import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
-import { FIRST_ASKED, inTurn } from '../flush/hand-over-order.ts';
-import type { Router } from '../spread/router.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
+import type { BulkSync, Confirmation, Confirmations, Router } from '../../replication/index.ts';
+import { FIRST_ASKED, inTurn } from '../../replication/index.ts';
 import { sayComplete } from './completion.ts';
 import { bystandersOf } from './bystanders.ts';
 import type { Transfer } from './transfer.ts';
@@ -33,7 +31,7 @@ interface Parts {
   readonly router: Pick<Router, 'outboxes'>;
 }
 
-/** Finds a keeper for a node that is stopping (`node/keepers/recruiter.ts`). */
+/** Finds a keeper for a node that is stopping (`copies/keepers/recruiter.ts`). */
 export interface LastResort {
   /** Whether an answer is due, or a member that has agreed has yet to show up as a holder. */
   readonly isAsking: boolean;

@@ -13,13 +13,13 @@ import {
 import type {
   SeedsEvidence,
   TablesEvidence,
-} from '../../../../src/networkdb/node/readiness/obstacles.ts';
+} from '../../../../src/networkdb/copies/readiness/obstacles.ts';
 import {
   limitMsOf,
   seedsObstacle,
   tablesObstacle,
   wayOutOf,
-} from '../../../../src/networkdb/node/readiness/obstacles.ts';
+} from '../../../../src/networkdb/copies/readiness/obstacles.ts';
 import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 
 const SYNCED_ALONE: TablesEvidence = {

@@ -7,11 +7,14 @@ import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
-import type { LastResort, Need, Replication } from '../../replication/index.ts';
-import { bystandersOf, stuckMs } from '../../replication/index.ts';
+import type { LastResort } from '../hand-over/hand-over.ts';
+import type { Need, Replication } from '../../replication/index.ts';
+import { bystandersOf } from '../hand-over/bystanders.ts';
+import { stuckMs } from '../../replication/index.ts';
 import type { Agenda } from './agenda.ts';
 import { Ages } from './ages.ts';
-import { costOf, sizeOf } from './room.ts';
+import { sizeOf } from '../size.ts';
+import { costOf } from './room.ts';
 import { hasRecentDeletes } from './wipes.ts';
 
 /*

@@ -1,10 +1,10 @@
 import { NO_BYTES, WRITES_KIND } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import type { Outbox } from '../spread/outboxes/outbox.ts';
+import type { Outbox } from '../../replication/index.ts';
 
 /**
  * Tells a recipient that is still joining that it now has a whole copy, for which it may be waiting
- * (`node/readiness/existing-network.ts`). It cannot see that by itself: a hand-over ends as soon as any member has
+ * (`copies/readiness/existing-network.ts`). It cannot see that by itself: a hand-over ends as soon as any member has
  * confirmed it, or when the stop runs out of time.
  *
  * Call this only if this node has a copy itself, and the recipient has confirmed all of it.

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { slow } from '../../../support/slow.ts';
-import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
 
 slow('lasting writes and deletes made just before leaving reach the others', async () => {
   await withMembers(3, async (world, [a, b, c]) => {

@@ -5,8 +5,8 @@ import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { utf8 } from '../../../../src/index.ts';
 import { quickOr, slow } from '../../../support/slow.ts';
-import type { Member } from '../spread/outboxes/members.ts';
-import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
+import type { Member } from '../../replication/spread/outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
 
 test('the last member warns if it forgets the entries that its file had kept', async () => {
   const run: Parameters<typeof withMembers>[1] = async (world, [a, b]) => {

@@ -2,9 +2,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
-import type { Confirmation, Confirmations } from '../flush/confirmations.ts';
-import type { Router } from '../spread/router.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
+import type { BulkSync, Confirmation, Confirmations, Router } from '../../replication/index.ts';
 import { sayComplete } from './completion.ts';
 
 interface Parts {

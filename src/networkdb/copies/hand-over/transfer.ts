@@ -3,9 +3,7 @@ import type { Uses } from '../../replica/context.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { stallTimeoutMs } from '../../replica/peers/stall-timeout.ts';
-import type { Outbox } from '../spread/outboxes/outbox.ts';
-import type { Router } from '../spread/router.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
+import type { BulkSync, Outbox, Router } from '../../replication/index.ts';
 
 interface Parts {
   readonly state: Uses<'attachments' | 'clock' | 'life' | 'localName' | 'membership' | 'nodes'>;

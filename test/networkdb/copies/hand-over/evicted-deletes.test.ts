@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { RepairScheduler } from '../../../../src/networkdb/replication/repair/scheduler.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import type { Member } from '../spread/outboxes/members.ts';
-import { counted, fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
+import type { Member } from '../../replication/spread/outboxes/members.ts';
+import { counted, fill, memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
 
 /** Of 400 deletes in one turn, the queue takes the first 100, and the last 50 keep their tombstones. */
 const SMALL = { limits: { maxTombstones: 50, maxQueuedEvents: 100 } };

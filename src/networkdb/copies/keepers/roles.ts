@@ -2,8 +2,9 @@ import type { KeeperState } from '../../../codec/index.ts';
 import { attachmentRetentionMs } from '../../config.ts';
 import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { Replication } from '../../replication/index.ts';
-import { lastingChecksum } from '../../replication/index.ts';
+import { lastingChecksum } from '../hand-over/final-copy.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
+import type { Departures } from '../hand-over/departures.ts';
 import type { Holdings } from '../readiness/holdings.ts';
 import { savesForOthers } from './surplus.ts';
 import { noteWipe } from './wipes.ts';
@@ -13,10 +14,8 @@ import { noteWipe } from './wipes.ts';
  * the join is announced. The lasting entries are hidden in between.
  */
 
-export type RoleParts = Pick<
-  Replication,
-  'clusterGossip' | 'confirmations' | 'departures' | 'state'
-> & {
+export type RoleParts = Pick<Replication, 'clusterGossip' | 'confirmations' | 'state'> & {
+  readonly departures: Departures;
   readonly holdings: Pick<Holdings, 'atJoin'>;
 };
 

@@ -5,8 +5,8 @@ import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import type { Replication } from '../../replication/index.ts';
-import { bystandersOf } from '../../replication/index.ts';
-import { sizeOf } from '../keepers/room.ts';
+import { bystandersOf } from '../hand-over/bystanders.ts';
+import { sizeOf } from '../size.ts';
 
 /*
  * A joiner may not reach the keepers of an idle network, although the other members do. It then asks one of those to

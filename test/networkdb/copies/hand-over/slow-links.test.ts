@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import type { World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
-import type { Member } from '../spread/outboxes/members.ts';
-import { fill, memberOf, withMembers } from '../spread/outboxes/members.ts';
+import type { Member } from '../../replication/spread/outboxes/members.ts';
+import { fill, memberOf, withMembers } from '../../replication/spread/outboxes/members.ts';
 
 const PLAIN = { compression: false } as const;
 const COUNT = 100;

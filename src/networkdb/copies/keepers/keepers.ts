@@ -13,7 +13,8 @@ import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { KeeperHooks, Need, Replication } from '../../replication/index.ts';
-import { passOnLastWrites, reportLoss } from '../../replication/index.ts';
+import { passOnLastWrites } from '../hand-over/passing-on.ts';
+import { reportLoss } from '../hand-over/hand-over.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import { otherSide } from '../readiness/kept-copies.ts';
 import type { Standings } from '../readiness/standings.ts';
@@ -23,7 +24,8 @@ import { Freshness } from './freshness.ts';
 import { Recruiter } from './recruiter.ts';
 import type { Copy, RoleParts } from './roles.ts';
 import { announce, beginKeeping, detach, dropCopy, leave } from './roles.ts';
-import { costOf, Room, sizeOf } from './room.ts';
+import { sizeOf } from '../size.ts';
+import { costOf, Room } from './room.ts';
 import { Surplus } from './surplus.ts';
 import {
   deleteUpTo,

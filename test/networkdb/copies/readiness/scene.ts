@@ -1,5 +1,5 @@
 import { failedLookup, staleAnswer } from '../../../../src/cluster/join/blockers.ts';
-import { Standings } from '../../../../src/networkdb/node/readiness/standings.ts';
+import { Standings } from '../../../../src/networkdb/copies/readiness/standings.ts';
 import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/attachments.ts';
 import { LONE_MEMBER } from '../../../../src/networkdb/replica/peers/lone-member.ts';
 import type { JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';

@@ -1,0 +1,9 @@
+import type { KeepRequest } from '../../codec/index.ts';
+import type { Uses } from '../replica/context.ts';
+import { keyspacesFor } from '../store/keyspaces.ts';
+
+/** The size of this node's lasting entries of a network. */
+export function sizeOf({ store }: Uses<'store'>, network: string): Omit<KeepRequest, 'isLast'> {
+  const keyspaces = keyspacesFor(network, 'network');
+  return { entries: store.sizeOf(keyspaces), bytes: store.bytes.of(keyspaces) };
+}
