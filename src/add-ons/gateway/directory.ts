@@ -42,12 +42,7 @@ export class GatewayDirectory {
 
   /** Sets the interval for all gateways. */
   setHeartbeat(ms: number): void {
-    const isRepeat = this.#settings.get(RATE) === ms;
     this.#settings.set(RATE, ms);
-    // A write of an unchanged value overrides another gateway's earlier write only if it is flushed. The write spreads
-    // even if the flush fails.
-    if (isRepeat)
-      this.#network.flush({ tables: [this.#settings.name], durable: false }).catch(() => undefined);
     this.#agreedMs = ms;
   }
 
