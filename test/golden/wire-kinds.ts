@@ -15,7 +15,11 @@ import type {
   Wire,
   WriteAck,
 } from '../../src/codec/index.ts';
-import { longLivedKeys, V2RecordOpener, V2RecordSealer } from '../../src/codec/v2/records.ts';
+import {
+  longLivedKeys,
+  V2RecordOpener,
+  V2RecordSealer,
+} from '../../src/codec/memberlist-wire/records.ts';
 import {
   compoundParts,
   compressLzw,
@@ -159,9 +163,9 @@ const packet: WireKind<PacketValue> = {
 };
 
 const streamRequest: WireKind<StreamValue> = {
-  write: (value) => sealAll(wireOf(value).streams.initiate().request, value.plaintext),
+  write: (value) => sealAll(wireOf(value).streams!.initiate().request, value.plaintext),
   read: (bytes, value) => {
-    return { ...value, plaintext: openAll(wireOf(value).streams.accept().request, bytes) };
+    return { ...value, plaintext: openAll(wireOf(value).streams!.accept().request, bytes) };
   },
 };
 
@@ -169,13 +173,13 @@ const streamRequest: WireKind<StreamValue> = {
 const streamReply: WireKind<StreamValue> = {
   write: (value) => {
     const wire = wireOf(value);
-    const request = sealAll(wire.streams.initiate().request, new Uint8Array(0));
-    const accepted = wire.streams.accept();
+    const request = sealAll(wire.streams!.initiate().request, new Uint8Array(0));
+    const accepted = wire.streams!.accept();
     openAll(accepted.request, request);
     return sealAll(accepted.reply, value.plaintext);
   },
   read: (bytes, value) => {
-    return { ...value, plaintext: openAll(wireOf(value).streams.initiate().reply, bytes) };
+    return { ...value, plaintext: openAll(wireOf(value).streams!.initiate().reply, bytes) };
   },
 };
 
@@ -369,8 +373,8 @@ export const WIRE_KINDS = {
   streamRequest,
   streamReply,
   refusal: {
-    write: (error) => joined(plain.streams.accept().refuse(error)),
-    read: (bytes) => streamMessage.read?.(openAll(plain.streams.initiate().reply, bytes), noError),
+    write: (error) => joined(plain.streams!.accept().refuse(error)),
+    read: (bytes) => streamMessage.read?.(openAll(plain.streams!.initiate().reply, bytes), noError),
   } satisfies WireKind<Extract<StreamMessage, { type: 'error' }>>,
   lzw: {
     write: ({ bytes }) => compressLzw(bytes) ?? new Uint8Array(0),

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 import type { WireTime } from '../../src/codec/index.ts';
 import { GOSSIP_TYPE, KEY_BODY_BYTES, LANE } from '../../src/codec/index.ts';
-import { longLivedSecret } from '../../src/codec/v2/records.ts';
+import { longLivedSecret } from '../../src/codec/memberlist-wire/records.ts';
 import {
   NETWORK_PUSH_PULL,
   PACKET_MESSAGES,

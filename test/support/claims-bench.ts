@@ -62,7 +62,7 @@ export class ClaimsBench {
       if (claim?.type !== 'alive') return;
       this.shown.push(`alive ${claim.node} ${claim.incarnation} to ${host}`);
     };
-    gossip.nudge = gossip.nudgeNewcomers = () => {
+    gossip.nudge = gossip.wake = () => {
       this.nudges += 1;
     };
     for (const name of ['join', 'suspect', 'fail', 'leave', 'update'] as const) {

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { KEY_MESSAGE_BYTES } from '../../../src/codec/index.ts';
-import { keyDatagramReader } from '../../../src/cluster/keys/v2/datagram-streams.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import { countOf, KeyCluster, ringOf } from '../../support/key-cluster.ts';
 import { NEW, OLD } from '../../support/key-events.ts';
@@ -97,16 +95,6 @@ slow(
     await cluster.close();
   },
 );
-
-test('a key datagram in a stream is read once, however the stream is cut and whatever follows', () => {
-  const stream = Uint8Array.from({ length: KEY_MESSAGE_BYTES + 200 }, (_, at) => at);
-  for (const size of [1, 100, KEY_MESSAGE_BYTES, stream.length]) {
-    const read: Uint8Array[] = [];
-    const take = keyDatagramReader((datagram) => read.push(datagram.slice()));
-    for (let at = 0; at < stream.length; at += size) take(stream.subarray(at, at + size));
-    assert.deepEqual(read, [stream.slice(0, KEY_MESSAGE_BYTES)]);
-  }
-});
 
 test('during a change, a member decrypts with both configured keys, although a rotation has replaced them', async () => {
   const cluster = new KeyCluster();

@@ -88,7 +88,7 @@ class Recording {
     const onHello = (): void => void (found.handshakes += 1);
     const envelope = envelopeOf(key);
     const readers = [
-      (bytes: Uint8Array) => createWire('protobuf', envelope).streams.accept().request.push(bytes),
+      (bytes: Uint8Array) => createWire('protobuf', envelope).streams!.accept().request.push(bytes),
       (bytes: Uint8Array) => new NoiseStreams(envelope, entropy).accept(onHello).opener.push(bytes),
       (bytes: Uint8Array) => {
         const read: Uint8Array[] = [];

@@ -5,7 +5,11 @@ import { MAX_RECORD_BYTES, MAX_RECORDS_PER_KEY } from '../../../src/codec/index.
 import type { Records } from '../../../src/codec/index.ts';
 import { CipherState } from '../../../src/codec/noise/cipher-state.ts';
 import { RecordOpener, RecordSealer } from '../../../src/codec/noise/records.ts';
-import { longLivedKeys, V2RecordOpener, V2RecordSealer } from '../../../src/codec/v2/records.ts';
+import {
+  longLivedKeys,
+  V2RecordOpener,
+  V2RecordSealer,
+} from '../../../src/codec/memberlist-wire/records.ts';
 
 const KEY = new Uint8Array(32).fill(5);
 /** The plaintext that fills a Noise message. */

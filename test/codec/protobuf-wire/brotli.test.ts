@@ -17,12 +17,12 @@ const TEXT = utf8(Array.from({ length: 9_000 }, (_, at) => `{"user":${at},"cart"
 
 /** @returns the preamble, then the frames */
 function seal(data: Uint8Array, side: WireSide = {}, readsBrotli = true): Uint8Array[] {
-  const { request } = wireOf(side).streams.initiate(readsBrotli);
+  const { request } = wireOf(side).streams!.initiate(readsBrotli);
   return [...request.push(data), ...request.finish()];
 }
 
 function open(stream: readonly Uint8Array[], side: WireSide = {}): Uint8Array {
-  return joinBytes(openAll(wireOf(side).streams.accept().request, joinBytes(stream)));
+  return joinBytes(openAll(wireOf(side).streams!.accept().request, joinBytes(stream)));
 }
 
 function flagsOf(unsealed: readonly Uint8Array[]): unknown[] {
@@ -95,7 +95,7 @@ slow('a Brotli frame may not ask for a window above 256 KiB', () => {
 
 slow('Brotli frames inflate two at a time at most, up to the size of the largest message', () => {
   const bodies = Array<Uint8Array>(2_000).fill(compressed(new Uint8Array(MAX_FRAME_BYTES)));
-  const { request } = wireOf().streams.accept();
+  const { request } = wireOf().streams!.accept();
   let bytes = joinBytes(request.push(joinBytes(streamOf(...bodies)))).length;
   assert.ok(bytes <= 2 * MAX_FRAME_BYTES);
   const readOn = (): void => {

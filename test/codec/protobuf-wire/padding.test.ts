@@ -20,7 +20,7 @@ const rows = (count: number): string =>
 
 /** @returns the preamble, then the frames */
 function seal(wire: Wire, data: Uint8Array, readsBrotli = false): Uint8Array[] {
-  const { request } = wire.streams.initiate(readsBrotli);
+  const { request } = wire.streams!.initiate(readsBrotli);
   return [...request.push(data), ...request.finish()];
 }
 
@@ -55,7 +55,7 @@ test('each frame has its own padding, with LZW and with Brotli', () => {
       paddings.every((bytes) => bytes >= 0 && bytes <= 252),
       paddings.join(),
     );
-    const opened = openAll(wireOf(KEYED).streams.accept().request, joinBytes(stream));
+    const opened = openAll(wireOf(KEYED).streams!.accept().request, joinBytes(stream));
     assert.deepEqual(joinBytes(opened), data);
   }
 });

@@ -20,7 +20,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { CipherState } from '../../../src/codec/noise/cipher-state.ts';
 import { RecordOpener, RecordSealer } from '../../../src/codec/noise/records.ts';
-import { V2RecordOpener, V2RecordSealer } from '../../../src/codec/v2/records.ts';
+import { V2RecordOpener, V2RecordSealer } from '../../../src/codec/memberlist-wire/records.ts';
 import { decodeError, encodeError } from '../../../src/networkdb/messages/services/call-errors.ts';
 import { decodeValue } from '../../../src/networkdb/replica/values/codecs.ts';
 import { messages } from '../../../src/drivers/socket.io/message.ts';

@@ -46,7 +46,7 @@ export function goTargets(): FuzzTarget[] {
   const messages = PACKET_MESSAGES.map((message) => plain.encodePacketMessage(message));
   const streams = STREAM_MESSAGES.map((message) => joined(plain.encodeStreamMessage(message)));
   const framed = (wire: Wire, plaintext: Uint8Array): Uint8Array => {
-    const { request } = wire.streams.initiate();
+    const { request } = wire.streams!.initiate();
     return joined([...request.push(plaintext), ...request.finish()]);
   };
   return [
@@ -77,13 +77,13 @@ export function goTargets(): FuzzTarget[] {
       name: 'memberlist wire, streams',
       seeds: streams.flatMap((s) => [framed(plain, s), framed(packed, s)]),
       bound: INFLATED,
-      run: (bytes) => readStream(plain, plain.streams.accept().request, bytes),
+      run: (bytes) => readStream(plain, plain.streams!.accept().request, bytes),
     },
     {
       name: 'memberlist wire, streams of a key holder',
       seeds: streams,
       bound: INFLATED,
-      run: (bytes) => readStream(sealed, sealed.streams.accept().request, framed(sealed, bytes)),
+      run: (bytes) => readStream(sealed, sealed.streams!.accept().request, framed(sealed, bytes)),
     },
   ];
 }

@@ -133,7 +133,7 @@ export function nodeTargets(): FuzzTarget[] {
     { type: 'pushPull', join: true, nodes: PUSH_PULL_NODES, userState: gossip },
   ]);
   const seal = (plaintext: Uint8Array): Uint8Array => {
-    const { request } = wire.streams.initiate();
+    const { request } = wire.streams!.initiate();
     return joined([...request.push(plaintext), ...request.finish()]);
   };
   return [

@@ -5,7 +5,6 @@ import {
   compoundParts,
   decodeBulkSync,
   decodeComparison,
-  decodeDirectPacket,
   decodeStraightPacket,
   decodeGossip,
   decodeJoinNote,
@@ -19,7 +18,6 @@ import {
   encodeBulkSync,
   encodeComparison,
   encodeCompoundMessage,
-  encodeDirectPacket,
   encodeStraightPacket,
   STRAIGHT_KIND,
   encodeKeepRequest,
@@ -228,14 +226,6 @@ export function tableTargets(): FuzzTarget[] {
         return decodeGossip(encodeStraightPacket({ ...head, ids: [1, -7], writes: compound })).data;
       }),
       run: decodeStraightPacket,
-    },
-    {
-      name: 'direct packet',
-      seeds: [[], [1, 70_000]].map((acknowledged) => {
-        const packet = { from: 'a', to: 'b', via: 'c', number: 9, acknowledged, writes: compound };
-        return decodeGossip(encodeDirectPacket(packet)).data;
-      }),
-      run: decodeDirectPacket,
     },
     // A byte names up to eight positions.
     {

@@ -41,7 +41,7 @@ function isAnswer({ name }: Vector): boolean {
 function send(vector: Vector, pieces: Iterable<Uint8Array>): Uint8Array {
   const wire = createWire('memberlist', envelopeOptions(vector.fields));
   const { streams } = wire;
-  const sealer = isAnswer(vector) ? streams.accept().reply : streams.initiate().request;
+  const sealer = isAnswer(vector) ? streams!.accept().reply : streams!.initiate().request;
   const chunks: Uint8Array[] = [];
   for (const piece of pieces) chunks.push(...sealer.push(piece));
   return Buffer.concat([...chunks, ...sealer.finish()]);
@@ -76,7 +76,7 @@ function* recordedPieces(
 function read(vector: Vector, chunks: readonly Uint8Array[]): StreamMessage | null {
   const wire = createWire('memberlist', envelopeOptions(vector.fields));
   const { streams } = wire;
-  const opener = isAnswer(vector) ? streams.initiate().reply : streams.accept().request;
+  const opener = isAnswer(vector) ? streams!.initiate().reply : streams!.accept().request;
   const reader = wire.createStreamReader();
   for (const [at, chunk] of chunks.entries()) {
     for (const piece of openAll(opener, chunk)) reader.push(piece);

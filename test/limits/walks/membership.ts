@@ -262,7 +262,7 @@ export const MEMBERSHIP: Walks = {
   ],
   'frame; record; stream': [
     dropped(/^streams.rejected.ERR_CODEC_LIMIT/, (stranger, { a }) => {
-      const { request } = stranger.wire.streams.initiate();
+      const { request } = stranger.wire.streams!.initiate();
       const hugeRecord = Uint8Array.of(0x06, 0xff, 0xff, 0x7f);
       return stranger.dialBytes(
         a.node,

@@ -146,7 +146,7 @@ for (const [type, mebibytes, atLeastMs, belowMs] of [
     async () => {
       const { cluster, nodes, close } = await watchedCluster(1, {});
       const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-      const { request } = raw.wire.streams.initiate();
+      const { request } = raw.wire.streams!.initiate();
       const bytes = noise(mebibytes * 1_048_576);
       const message =
         type === 'user'
@@ -433,7 +433,7 @@ slow('concurrent requests buffer at most four times the maximum message size', a
   const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
   const [target] = nodes as [MemberNode];
   const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-  const { request } = raw.wire.streams.initiate();
+  const { request } = raw.wire.streams!.initiate();
   const message = { type: 'user', payload: noise(1_040_000) } as const;
   const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
   const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));

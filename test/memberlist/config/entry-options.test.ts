@@ -100,7 +100,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       assert.throws(() => behind.packets.open(datagram), { code: 'ERR_CODEC_MALFORMED' });
       assert.throws(() => sender.packets.open(stripped), { code: 'ERR_LABEL_MISMATCH' });
 
-      const { request } = sender.streams.initiate();
+      const { request } = sender.streams!.initiate();
       const user = { type: 'user', payload: Uint8Array.of(1, 2, 3) } as const;
       const bytes: number[] = [];
       for (const piece of sender.encodeStreamMessage(user))
@@ -108,10 +108,10 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       for (const chunk of request.finish()) bytes.push(...chunk);
       const stream = Uint8Array.from(bytes);
       const reader = behind.createStreamReader();
-      const accepted = behind.streams.accept().request;
+      const accepted = behind.streams!.accept().request;
       for (const piece of accepted.push(splitLabel(stream).rest)) reader.push(piece);
       assert.deepEqual(reader.message, user);
-      assert.throws(() => behind.streams.accept().request.push(stream), {
+      assert.throws(() => behind.streams!.accept().request.push(stream), {
         code: 'ERR_CODEC_MALFORMED',
       });
     }

@@ -155,7 +155,7 @@ for (const [kind, options] of CLUSTERS) {
       ...(options.label === undefined ? {} : { label: options.label }),
       ...(options.encryption === undefined ? {} : { keys: [KEY] }),
     });
-    const { request } = raw.wire.streams.initiate();
+    const { request } = raw.wire.streams!.initiate();
     const pieces = [...raw.wire.encodeStreamMessage(raw.pushPull())];
     const good = [...pieces.flatMap((piece) => request.push(piece)), ...request.finish()];
     const bytes = Uint8Array.from(good.flatMap((chunk) => [...chunk]));

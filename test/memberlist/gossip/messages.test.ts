@@ -166,7 +166,7 @@ test('a truncated request is rejected immediately', async () => {
   const cluster = new MemberCluster();
   const node = await cluster.spawn({ probe: { intervalMs: false } });
   const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
-  const { request } = raw.wire.streams.initiate();
+  const { request } = raw.wire.streams!.initiate();
   const bytes = [...request.push(Uint8Array.of(8)), ...request.finish()].flatMap((c) => [...c]);
   const start = cluster.clock.now();
   const answer = await cluster.settle(raw.dialBytes(node, Uint8Array.from(bytes)));

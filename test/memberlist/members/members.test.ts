@@ -155,7 +155,7 @@ slow('picking a member checks few records, however many have left', () => {
   }
 });
 
-test('the death of a neighbour does not scan all members', () => {
+test('the death of a member does not scan all members', () => {
   let reads = 0;
   const counted = (name: string, isLocal = false): MemberRecord => {
     const made = record(name, { isLocal });
@@ -173,8 +173,7 @@ test('the death of a neighbour does not scan all members', () => {
   const table = tableOf(names.map((name) => counted(name, name === 'n2500')));
   reads = 0;
   for (let i = 1; i <= 500; i += 1) {
-    const [next] = table.neighbours();
-    assert.equal(next?.name, `n${2500 + i}`);
+    const next = table.get(`n${2500 + i}`)!;
     next.enter('dead', 0);
     table.changed(next);
   }

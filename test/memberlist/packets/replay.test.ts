@@ -165,7 +165,7 @@ test('a replayed request changes nothing and gets an encrypted rejection bound t
   const nodes = await group.spawnJoined(3, SEALED);
   const [target] = nodes as [(typeof nodes)[0]];
   const keyed = await RawPeer.start(group, { host: '10.9.0.2', keys: [KEY] });
-  const { request } = keyed.wire.streams.initiate();
+  const { request } = keyed.wire.streams!.initiate();
   const nodesOf = target.member.members().map(({ name, host, port }) => {
     const address = Uint8Array.from(host.split('.').map(Number));
     return keyed.node({ name, address, port, incarnation: 1, startId: new Uint8Array(0) });
@@ -181,7 +181,7 @@ test('a replayed request changes nothing and gets an encrypted rejection bound t
     const answer = await group.settle(raw.dialBytes(target, bytes));
     assert.deepEqual([...answer.subarray(0, 2)], [0x0a, 0xe2]);
     assert.ok(answer.length < 100 && answer.length < first.length);
-    const other = keyed.wire.streams.initiate();
+    const other = keyed.wire.streams!.initiate();
     assert.throws(() => other.reply.push(answer), { code: 'ERR_KEY_MISMATCH' });
   }
   group.runFor(5000);

@@ -22,7 +22,7 @@ function wire(name: WireName = 'protobuf') {
 }
 
 function sealed(message: StreamMessage, name: WireName = 'protobuf'): Uint8Array {
-  const { request } = wire(name).streams.initiate();
+  const { request } = wire(name).streams!.initiate();
   const chunks: Uint8Array[] = [];
   for (const piece of wire(name).encodeStreamMessage(message)) chunks.push(...request.push(piece));
   return joinBytes([...chunks, ...request.finish()]);
@@ -34,7 +34,7 @@ function bench(name: WireName = 'protobuf') {
   const told: string[] = [];
   let inTurn = 0;
   let largest = 0;
-  const { request } = wire(name).streams.accept();
+  const { request } = wire(name).streams!.accept();
   const stream: MessageStream = new MessageStream(parts, request, 60_000, {
     onTimeout: () => undefined,
     onClose: () => undefined,

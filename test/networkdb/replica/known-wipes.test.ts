@@ -9,7 +9,6 @@ const DAY_MS = 86_400_000;
 function start() {
   const clock = { now: Date.UTC(2027, 0), wallTime: () => clock.now };
   const tableClock = new TableClock(clock);
-  tableClock.countMicroseconds();
   const wipe = (network: string) => ({ network, upTo: tableClock.increment(), isUndone: false });
   return { clock, wipe, wipes: new KnownWipes(clock, tableClock, DAY_MS) };
 }

@@ -5,8 +5,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import {
   encodeCompoundMessage,
-  encodeDirectPacket,
   encodeNetworkPushPull,
+  encodeStraightPacket,
+  STRAIGHT_KIND,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
@@ -24,11 +25,11 @@ import {
   withLimits,
 } from './bench.ts';
 
-const direct = (writes: Uint8Array): Uint8Array =>
-  encodeDirectPacket({ from: 'peer', to: '', via: '', number: 2, acknowledged: [], writes });
+const straight = (writes: Uint8Array): Uint8Array =>
+  encodeStraightPacket({ kind: STRAIGHT_KIND.writes, from: 'peer', writes });
 
-test('a bulk sync or a direct packet inside another is dropped', () => {
-  const wrappers = [direct, (message: Uint8Array): Uint8Array => bulk([message])];
+test('a bulk sync or a straight packet inside another is dropped', () => {
+  const wrappers = [straight, (message: Uint8Array): Uint8Array => bulk([message])];
   for (const outer of wrappers) {
     for (const inner of wrappers) {
       const { cluster, self } = bench();

@@ -11,7 +11,7 @@ import {
 import { comparisonBytes } from '../../../../src/networkdb/replication/compare/client.ts';
 import { rangeTo, WHOLE_KEYSPACE } from '../../../../src/networkdb/replication/compare/ranges.ts';
 import { SyncWalk } from '../../../../src/networkdb/replication/sync/sync-content.ts';
-import { select, summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
+import { select } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
@@ -184,29 +184,25 @@ test('a joiner notices a stalled copy although other entries keep arriving', () 
   assert.equal(Object.values(view(late)).filter((value) => value === 'old').length, 2);
 });
 
-slow(
-  'an answer with the differing ranges still includes a key that is overwritten meanwhile',
-  () => {
-    const { cluster, nodes } = scene(2);
-    const [a, b] = nodes;
-    for (let i = 0; i < 1_000; i += 1) store(i === 0 ? [a, b] : [a], `k${i}`);
-    const summary = summaryFor(b.engine.state, a.localName, 'prod');
-    const content = { peer: b.localName, networks: ['prod'], scope: 'own', summary } as const;
-    const before = view(a);
-    const walk = new SyncWalk(a.engine.state, content, select(a.engine.state, content).lists);
-    const chunk = new BulkSyncWriter(
-      { node: a.localName, networks: ['prod'] },
-      { atMost: 1e6, isLikely: false },
-    );
-    const steps = walk.fill(chunk, 1e6);
-    for (let i = 0; i < 990; i += 1) steps.next();
-    store([a], 'k999', 'overwritten');
-    Array.from(steps);
-    b.engine.inbound.message(chunk.finish({ time: 1, isRequest: false }));
-    cluster.clock.runFor(1);
-    assert.deepEqual(view(b), before);
-  },
-);
+slow('an answer still includes a key that is overwritten meanwhile', () => {
+  const { cluster, nodes } = scene(2);
+  const [a, b] = nodes;
+  for (let i = 0; i < 1_000; i += 1) store(i === 0 ? [a, b] : [a], `k${i}`);
+  const content = { peer: b.localName, networks: ['prod'], scope: 'own' } as const;
+  const before = view(a);
+  const walk = new SyncWalk(a.engine.state, content, select(a.engine.state, content).lists);
+  const chunk = new BulkSyncWriter(
+    { node: a.localName, networks: ['prod'] },
+    { atMost: 1e6, isLikely: false },
+  );
+  const steps = walk.fill(chunk, 1e6);
+  for (let i = 0; i < 990; i += 1) steps.next();
+  store([a], 'k999', 'overwritten');
+  Array.from(steps);
+  b.engine.inbound.message(chunk.finish({ time: 1, isRequest: false }));
+  cluster.clock.runFor(1);
+  assert.deepEqual(view(b), before);
+});
 
 test('repairs go on after an answer with an impossible settled time', () => {
   const { cluster, nodes, settle } = scene(2);

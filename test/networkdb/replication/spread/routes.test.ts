@@ -60,11 +60,6 @@ test('a write that takes links ends the gossip of an older write to its key', ()
   own.set('k');
   own.set('k', LARGE);
   assert.deepEqual(own.waysOf('k'), ['link a']);
-  const relaying = new BareRouter({}, ['a', 'b']);
-  relaying.router.relay(relaying.received('k'), 'gossip');
-  relaying.router.relay(relaying.received('k'), 'relay-link');
-  assert.deepEqual(relaying.waysOf('k'), ['link b relay']);
-  assert.equal(relaying.counted('relayed'), 2);
 });
 
 test('a received write is gossiped on only if its sender may not reach everybody', () => {
@@ -237,30 +232,6 @@ test('if streams fail too, a small write is gossiped and a large one is counted 
     [node.waysOf('small', 4_000), node.counted('oversize.failed')],
     [['packets', 'stream a'], 1],
   );
-});
-
-test('a write that no member can be asked to relay is gossiped', () => {
-  const node = new BareRouter({}, ['a', 'b']);
-  for (const name of ['a', 'b']) node.links.mute.add(name);
-  node.router.relay(node.received('k'), 'relay-link');
-  assert.ok(node.waysOf('k', 3_000).includes('packets'));
-});
-
-test('a write is gossiped if the streams to all members that could relay it fail', () => {
-  const node = new BareRouter();
-  node.add(['a', 'b'], GO);
-  node.refusing.add('b');
-  node.router.relay(node.received('k'), 'relay-link');
-  assert.deepEqual(node.waysOf('k', 1_000), ['packets', 'stream b']);
-});
-
-test('the owner, and a member whose stream fails, are passed over in the chain of relays', () => {
-  const node = new BareRouter();
-  node.add(['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'], GO);
-  node.refusing.add('b');
-  node.router.relay(node.received('k'), 'relay-link');
-  assert.ok(node.waysOf('k', 0.5).every((way) => way !== 'stream a' && way !== 'stream c'));
-  assert.ok(node.waysOf('k').includes('stream c'));
 });
 
 /** Queues more writes than packets should carry. */

@@ -3,10 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeComparison, GOSSIP_TYPE } from '../../../../src/codec/index.ts';
-import { summaryFor } from '../../../../src/networkdb/replication/sync/sync-selection.ts';
-import type { SyncContent } from '../../../../src/networkdb/replication/sync/sync-content.ts';
 import type { ScriptedNode, SentSync } from './scripted-node.ts';
-import { contentOf, GO, LASTING, nodeWith, only, OWNED, partsOf } from './scripted-node.ts';
+import { contentOf, GO, LASTING, nodeWith, only, partsOf } from './scripted-node.ts';
 
 const LARGE = 'x'.repeat(300_000);
 
@@ -21,9 +19,9 @@ function chunks(node: ScriptedNode): SentSync[] {
 }
 
 /** The answer to a request of the member `a` for this node's own entries. */
-function ownAnswer(node: ScriptedNode, summary: SyncContent['summary'] = []): SentSync {
+function ownAnswer(node: ScriptedNode): SentSync {
   const request = { node: 'a', networks: ['prod'], isRequest: true, ownOnly: true, time: 1 };
-  node.bulkSync.applied({ ...request, payload: new Uint8Array(0) }, 1, { summary });
+  node.bulkSync.applied({ ...request, payload: new Uint8Array(0) }, 1);
   return only(chunks(node));
 }
 
@@ -71,31 +69,15 @@ test('the entries of a member that leaves during a sync are left out of its late
   assert.deepEqual(chunks(node).map(contentOf), [['@self']]);
 });
 
-test("a request for a member's own entries carries checksums only of what this node holds of them", () => {
-  const node = nodeWith(['a']);
-  const summed = (): string[] => {
-    node.bulkSync.request('a', ['prod'], 'own');
-    return comparisonsIn(only(chunks(node))).flatMap(({ keyspaces }) =>
-      keyspaces.map((it) => it.name),
-    );
-  };
-  node.put('ours');
-  assert.deepEqual(summed(), []);
-  node.put('theirs', { owner: 'a' });
-  node.put('lasting', { keyspace: LASTING });
-  assert.deepEqual(summed(), [OWNED, LASTING]);
-});
-
-test('an answer leaves out the entries whose checksums match, but still has the version vectors', () => {
+test('an answer has our own entries, all of a few lasting ones, and the version vectors', () => {
   const node = nodeWith(['a', 'b']);
   node.put('ours');
   node.put('of b', { owner: 'b' });
   node.put('lasting', { keyspace: LASTING, owner: 'b' });
   node.state.versionVectors.see({ keyspace: LASTING, table: 't' }, 7);
-  const answers = [ownAnswer(node), ownAnswer(node, summaryFor(node.state, 'self', 'prod'))];
-  assert.deepEqual(answers.map(contentOf), [['@self', 'ours', 'lasting'], ['@self']]);
-  const counts = answers.map((it) => only(only(comparisonsIn(it)).memories ?? []).entries);
-  assert.deepEqual(counts, [1, 0]);
+  const answer = ownAnswer(node);
+  assert.deepEqual(contentOf(answer), ['@self', 'ours', 'lasting']);
+  assert.equal(only(only(comparisonsIn(answer)).memories ?? []).entries, 1);
 });
 
 test('of many lasting entries, an answer for its own entries has only those that this node wrote', () => {

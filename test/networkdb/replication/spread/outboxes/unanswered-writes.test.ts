@@ -133,13 +133,13 @@ test('a silent member keeps its own writes, but loses those that it should pass 
   const node = withMuteMember();
   node.links.clogged.add('a');
   node.send('kept');
-  node.send('relayed', { mode: 'relay' });
+  node.send('forwarded', { mode: { zone: '', from: 'b', to: '' } });
   node.send('detour', { isLastLeg: true });
   node.run(1_300);
   assert.deepEqual(
     [node.silent, node.outboxes.lengths],
     [
-      ['kept', 'relayed'],
+      ['kept', 'forwarded'],
       [2, 0],
     ],
   );
@@ -150,7 +150,7 @@ slow(
   () => {
     for (const [mode, count] of [
       ['store', 32_768],
-      ['relay', 32_800],
+      [{ zone: '', from: 'b', to: '' }, 32_800],
     ] as const) {
       const node = withMuteMember();
       node.links.clogged.add('a');
@@ -170,7 +170,7 @@ test('a failed dial reroutes, once, what was sent since a silent member was last
   node.send('before');
   node.run(1_300);
   node.send('during');
-  node.send('relayed', { mode: 'relay' });
+  node.send('forwarded', { mode: { zone: '', from: 'b', to: '' } });
   for (let dial = 0; dial < 2; dial += 1) node.outboxes.dialFailed('a', 'prod');
   assert.deepEqual(node.lost.sort(), ['before', 'during']);
 });
