@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
-import { ESTIMATE_MS, Service } from './simulated-service.ts';
+import { Service } from './simulated-service.ts';
 
 /* What examples/service confirms, what it refuses, and whom it calls. */
 
@@ -139,16 +140,16 @@ slow(
 );
 
 for (const [counting, env] of [
-  ['an estimated number of replicas', {}],
-  ['REPLICAS', { REPLICAS: '3' }],
+  ['without REPLICAS', {}],
+  ['with REPLICAS', { REPLICAS: '3' }],
 ] as const) {
-  slow(`with ${counting}, a replica that is cut off does not confirm alone`, async () => {
+  slow(`${counting}, a replica that is cut off does not confirm alone`, async () => {
     const play = async (service: Service, world: World): Promise<void> => {
       const [lone, other] = service.replicas;
       assert.ok(lone && other);
       world.partition([[lone.host]]);
-      // Before it has noticed, after it has, and after the estimate has dropped the failed replicas.
-      for (const waitMs of [0, MINUTE_MS / 2, ESTIMATE_MS]) {
+      // Before it has noticed, and after it has.
+      for (const waitMs of [0, MINUTE_MS / 2]) {
         await world.sleep(waitMs);
         assert.equal((await lone.put('/mode', 'alone')).status, 503, `after ${waitMs} ms`);
       }
@@ -161,14 +162,24 @@ for (const [counting, env] of [
   });
 }
 
-slow('the smaller side of a partition confirms nothing, although it has two replicas', async () => {
-  await withService(5, async ({ replicas }, world) => {
-    world.partition([replicas.slice(0, 2).map(({ host }) => host)]);
-    await world.sleep(MINUTE_MS);
-    assert.equal((await replicas[0]!.put('/mode', 'few')).status, 503);
-    assert.equal((await replicas[4]!.put('/mode', 'most')).status, 200);
-  });
-});
+slow(
+  "with the Deployment's REPLICAS, only one side of a partition in a rollout confirms",
+  async () => {
+    const manifest = readFileSync(
+      new URL('../../examples/service/kubernetes/deployment.yaml', import.meta.url),
+      'utf8',
+    );
+    const numberAt = (pattern: RegExp): number => Number(pattern.exec(manifest)?.[1]);
+    const most = numberAt(/ replicas: (\d+)/) + numberAt(/maxSurge: (\d+)/);
+    const play = async ({ replicas }: Service, world: World): Promise<void> => {
+      world.partition([replicas.slice(0, 2).map(({ host }) => host)]);
+      await world.sleep(MINUTE_MS);
+      assert.equal((await replicas[0]!.put('/mode', 'few')).status, 503);
+      assert.equal((await replicas[4]!.put('/mode', 'most')).status, 200);
+    };
+    await withService(most, play, { REPLICAS: `${numberAt(/REPLICAS, value: '(\d+)'/)}` });
+  },
+);
 
 slow(
   'with REPLICAS, an old replica that is killed after its successor has started blocks no write',

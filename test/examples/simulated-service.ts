@@ -26,8 +26,6 @@ const main = runInThisContext(`async ({ modules, process, AbortSignal }) => {${b
   filename,
 }) as (surroundings: object) => Promise<void>;
 
-/** How long a failed replica counts in the estimate of a majority. Simulating the usual 30 minutes takes seconds. */
-export const ESTIMATE_MS = 90_000;
 const SEED = 'shop-members';
 const PORT = 3000;
 /** Longer than a packet, so that a request can arrive after its instance has been withdrawn. */
@@ -65,7 +63,6 @@ export class Replica {
         bindAddress: host,
         encryption: { keys: ['07'.repeat(32)] },
         seeds: [SEED],
-        tables: { reapEntryMs: ESTIMATE_MS },
       } as const;
       const join = async (network: string, options: JoinClusterOptions) => {
         const joined = await joinCluster(network, { ...options, ...deployed });

@@ -49,7 +49,10 @@ async function publishMegabytes({ network }: Member, options: ChannelOptions): P
 
 const CALLS: Record<string, [readonly [leastMs: number, mostMs: number], Prepare]> = {
   'flush()': [UNTIL_IT_FAILS, plain((a) => a.network.flush())],
-  'a flush to a majority': [NO_WAIT, plain((a) => a.network.flush({ members: 'majority' }))],
+  'a flush to a majority': [
+    NO_WAIT,
+    plain((a) => a.network.flush({ members: 'majority', majorityOf: 3 })),
+  ],
   'publish()': [NO_WAIT, plain((a) => a.network.channel('news', utf8()).publish('hello'))],
   'a backlog of messages': [
     UNTIL_IT_FAILS,

@@ -34,7 +34,7 @@ export const EPISODES: Readonly<
     if (replicas.length > 1) world.cut(killed.node, cluster.at(other).node);
     cluster.create(killed, size.burst);
     cluster.change(killed);
-    await cluster.flush(killed, { members: 'majority' });
+    await cluster.flush(killed, { members: 'majority', majorityOf: replicas.length + 1 });
     killed.node.crash();
     world.heal();
     await cluster.busyWith(() => cluster.start());

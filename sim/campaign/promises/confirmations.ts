@@ -80,15 +80,14 @@ export const CONFIRMATION_RULES: readonly Rule[] = [
     name: 'enough',
     promise: 'flush() resolves only when as many members hold the writes as the caller asked for',
     *check(history) {
-      for (const [asked, result, stay] of flushesOf(history)) {
+      for (const [asked, result] of flushesOf(history)) {
         const { members } = asked;
         const { holders, peers } = result;
         const text = `flush(${members}) of ${asked.life} resolved ${when(result)} with the holders [${holders.join()}]`;
         if (typeof members === 'number') {
           if (holders.length < members) yield text;
         } else if (members === 'majority') {
-          const size =
-            asked.majorityOf ?? Math.max(peers.length + 1, sizeOf(history, stay, result));
+          const size = asked.majorityOf ?? Infinity;
           if (2 * (holders.length + 1) <= size) yield `${text}, in a network of ${size}`;
         } else {
           for (const other of history.staysDuring(asked.network, asked.n, result.n)) {
@@ -232,24 +231,6 @@ function knew(history: History, stay: Stay, other: Stay, sinceMs: number): boole
   const isMember = ({ life }: Stay): boolean =>
     history.of('member').some((event) => event.life === life.id && event.atMs <= sinceMs);
   return stay.life !== other.life && isMember(stay) && isMember(other);
-}
-
-/** The most members that a stay has recently listed at once, counting those that are still on the network. */
-function sizeOf(history: History, stay: Stay, result: Event): number {
-  const lists = during(stay, 'peers').filter(({ n }) => n < result.n);
-  // The member's clock may run at twice the speed, and jump.
-  const sinceMs = result.atMs - history.conditions.reapEntryMs / 3;
-  const sizes = lists.map(({ names, n }, i) => {
-    if ((lists[i + 1]?.atMs ?? Infinity) < sinceMs) return 0;
-    const staying = history.staysDuring(stay.network, n, result.n);
-    return staying.filter(({ life }) => names.includes(life.name) && isFirst(history, life)).length;
-  });
-  return Math.max(0, ...sizes);
-}
-
-/** A peer under a reused name may be the earlier process, whose leave is still to come. */
-function isFirst(history: History, { name, id }: Stay['life']): boolean {
-  return [...history.lives.values()].find((life) => life.name === name)?.id === id;
 }
 
 /** Whether a process that the leaver listed during its leave had gone by the end of it. */

@@ -144,13 +144,8 @@ slow('a controller that wakes from a freeze does not overwrite a later key', asy
 });
 
 /** Cuts off two of five members, and replaces both. @returns the new ones */
-async function deployOnSmallerSide(
-  world: World,
-  surges: boolean,
-  network?: string,
-): Promise<SimNode[]> {
+async function deployOnSmallerSide(world: World, surges: boolean): Promise<SimNode[]> {
   const side = world.nodes.slice(0, 2);
-  if (network !== undefined) for (const { db } of world.nodes) await db.joinNetwork(network);
   await world.sleep(3000);
   const others = world.nodes.slice(2);
   world.partition([others]);
@@ -159,7 +154,6 @@ async function deployOnSmallerSide(
     const old = side[at] as SimNode;
     if (!surges) await old.stop();
     side[at] = await world.spawn({ join: [side[1 - at]!.host] });
-    if (network !== undefined) await side[at].db.joinNetwork(network, { waitForSync: false });
     if (surges) await old.stop();
     await world.sleep(10_000);
   }
@@ -181,15 +175,6 @@ slow('a deploy does not let the smaller side revoke, until the partition ends', 
       assert.deepEqual((await db.rotateKey({ revoke: true, key: B })).missing, []);
     });
   }
-});
-
-slow('a deploy does not give the smaller side a majority for a flush', async () => {
-  await simulate({ nodes: 5, config }, async (world) => {
-    const [{ db }] = (await deployOnSmallerSide(world, false, 'shop')) as [SimNode];
-    const network = db.network('shop')!;
-    network.table('t').set('k', Uint8Array.of(1));
-    await assert.rejects(network.flush({ members: 'majority', timeoutMs: 3000 }), /n3/);
-  });
 });
 
 slow('inherited failures stop counting once their ports are closed', async () => {

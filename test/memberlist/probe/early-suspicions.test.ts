@@ -213,6 +213,6 @@ test('suspects takes two words, and skips only in a flush to all', async () => {
     const network = await world.nodes[0]!.db.joinNetwork('web');
     for (const options of [{ suspects: 'ignore' as never }, { ...SKIP, members: 1 }])
       await assert.rejects(network.flush(options), { code: 'ERR_ARGUMENT_INVALID' });
-    await network.flush({ suspects: 'wait', members: 'majority' });
+    await network.flush({ suspects: 'wait', members: 'majority', majorityOf: 1 });
   });
 });

@@ -25,7 +25,7 @@ async function useEverything(network: Network, signal: AbortSignal): Promise<voi
   settings.set('key', 1);
   settings.delete('key');
   await network.flush();
-  await network.flush({ members: 'majority' });
+  await network.flush({ members: 'majority', majorityOf: 2 });
   const news = network.channel('news', json(), { route: 'watchers', afterWrites: true });
   news.subscribe(() => undefined, { signal });
   await news.publish(1);

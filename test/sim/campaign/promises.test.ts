@@ -90,7 +90,8 @@ class Story {
   }
 
   flush(members: 'all' | 'majority', holders: string[], peers = ['b', 'c']): void {
-    this.tell('a', { kind: 'flushing', network, id: 'f', members });
+    const size = members === 'majority' && { majorityOf: 3 };
+    this.tell('a', { kind: 'flushing', network, id: 'f', members, ...size });
     this.tell('a', { kind: 'flushed', id: 'f', error: null, holders, peers });
   }
 
@@ -406,7 +407,6 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.read('b', { t0: [] });
   },
   'enough: a majority of one': (s, isKept) => {
-    for (const names of [ALL, ['a']]) s.tell('a', { kind: 'peers', network, names });
     s.flush('majority', isKept ? ['b'] : [], []);
   },
   'enough: all but one': (s, isKept) => s.flush('all', isKept ? ['b', 'c'] : ['b']),

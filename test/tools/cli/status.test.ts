@@ -312,7 +312,7 @@ slow('presence lists topics and decodes users, without those who left', async ()
 
 test('a status with fields of any type is read without an exception', () => {
   const fields =
-    'member stalls lastMinute keys traffic timings refusedBy limit warning suspect by network lag gone majority file backlog report';
+    'member stalls lastMinute keys traffic timings refusedBy limit warning suspect by network lag gone file backlog report';
   for (const junk of [null, 1, 'x', [], [null], {}, { kind: 'task', task: [] }]) {
     const line = Object.fromEntries(fields.split(' ').map((name) => [name, junk]));
     const status = readStatus([line, line]);

@@ -13,7 +13,7 @@ export const forget: Command = {
   words: 'MEMBER',
   wordCount: [1, 1],
   details:
-    'The member no longer counts for majorities, so use this only if it is gone for good.\nIf it starts again, it joins as usual.',
+    'The member no longer counts for the majority that a revocation needs, so use this only if it is gone for good.\nIf it starts again, it joins as usual.',
   flags: { etcd: 'URL of the etcd that lists it (default: the one in NETWORKDB_SEEDS, if any)' },
   run: async (context) => {
     const { options, terminal } = context;

@@ -91,20 +91,3 @@ test('a member that takes the place of one that left hides no failure', async ()
     assert.deepEqual(value, expected, steps.join());
   }
 });
-
-slow('a member that restarts around a failure does not shrink the majority', async () => {
-  for (const name of ['n4', 'successor']) {
-    await simulate({ nodes: 4 }, async (world) => {
-      const [network] = await joinAll(world);
-      await world.sleep(name === 'n4' ? 1_000 : 301_000);
-      await world.node('n4').stop();
-      for (const failing of ['n2', 'n3']) world.node(failing).crash();
-      await world.sleep(30_000);
-      await enter(await world.spawn({ name, host: '10.9.0.1' }));
-      await world.sleep(1_000);
-      await assert.rejects(network!.flush({ members: 'majority', timeoutMs: 1_000 }), {
-        code: 'ERR_TIMEOUT',
-      });
-    });
-  }
-});

@@ -38,7 +38,7 @@ slow(
       await world.sleep(420);
       world.clog(a.node, world.node(b.node.name), 2_000, 'oneWay');
       a.table.set('key', 'new');
-      await a.network.flush({ members: 'majority' });
+      await a.network.flush({ members: 'majority', majorityOf: 3 });
       const members = [a, await joining, c];
       await world.sleep(6_000);
       for (const { table } of members) assert.equal(table.get('key'), 'new');

@@ -97,61 +97,31 @@ slow(
 );
 
 // @shows flush-8
-test('failed members count for a majority until new ones have replaced them', async () => {
+test('a majority is more than half of majorityOf, whatever has failed or joined', async () => {
   await withMembers(5, async (world, [a, b, ...lost]) => {
     for (const { node } of lost) node.crash();
     await world.until(() => a.network.peers().length === 2);
-    const majority = { members: 'majority', timeoutMs: 2_000 } as const;
-    await assert.rejects(a.network.flush(majority), TIMEOUT);
-    assert.deepEqual((await a.network.flush({ ...majority, majorityOf: 3 })).holders, [
-      b.node.name,
-    ]);
-    assert.deepEqual((await a.network.flush()).holders, [b.node.name]);
+    const flushOf = (majorityOf: number): Promise<FlushResult> =>
+      a.network.flush({ members: 'majority', majorityOf, timeoutMs: 2_000 });
+    await assert.rejects(flushOf(4), TIMEOUT);
+    assert.deepEqual((await flushOf(3)).holders, [b.node.name]);
     await memberOf(await world.spawn());
-    assert.equal((await a.network.flush(majority)).holders.length, 2);
-    await assert.rejects(a.network.flush({ ...majority, majorityOf: 6 }), TIMEOUT);
+    assert.equal((await flushOf(5)).holders.length, 2);
+    await assert.rejects(flushOf(6), TIMEOUT);
   });
 });
 
-test('a member whose networks are not known yet counts for a majority', async () => {
+// @shows flush-8
+test('a keeper counts for no majority, and the error says so', async () => {
   await withMembers(1, async (world, [a]) => {
-    const other = await memberOf(await world.spawn({ join: false }));
-    await other.network.ready();
-    world.setLinks({ latencyMs: 10 });
-    const flushed = new Promise<FlushResult>((resolve) => {
-      a.node.db.once('join', () => resolve(a.network.flush({ members: 'majority' })));
+    const keeper = await world.spawn();
+    a.lasting.set('key', 'value');
+    assert.deepEqual((await a.network.flush()).holders, [keeper.name]);
+    await assert.rejects(a.network.flush({ members: 'majority', majorityOf: 2, timeoutMs: 500 }), {
+      message: /only 1 of 2 members have them, which is no majority; keepers do not count \(n2\)$/,
     });
-    await other.node.db.join([a.node.host]);
-    assert.deepEqual((await flushed).holders, [other.node.name]);
   });
 });
-
-for (const overlaps of [false, true]) {
-  slow(
-    `restarts on the smaller side make no majority, if the new member comes ${overlaps ? 'first' : 'last'}`,
-    async () => {
-      await withMembers(5, async (world, [a, b, ...far]) => {
-        world.partition([far.map(({ node }) => node)]);
-        await world.until(() => a.network.peers().length === 2);
-        const majority = { members: 'majority', timeoutMs: 2_000 } as const;
-        let other = b;
-        for (let round = 0; round < 3; round += 1) {
-          if (!overlaps) await other.node.stop();
-          const next = await memberOf(await world.spawn({ join: [a.node] }));
-          if (overlaps) await other.node.stop();
-          other = next;
-          await world.sleep(2_000);
-          await assert.rejects(a.network.flush(majority), TIMEOUT);
-          // The new member has seen no failure itself.
-          await assert.rejects(next.network.flush(majority), TIMEOUT);
-        }
-        world.heal();
-        await world.until(() => other.network.peers().length === 5);
-        assert.ok((await other.network.flush(majority)).holders.length >= 2);
-      });
-    },
-  );
-}
 
 slow(
   'a flush without links ends although the peer holds a delete of an earlier process with our name',
@@ -175,7 +145,7 @@ test('a node that leaves the network during its flush does not count for the maj
   await withMembers(2, async (world, [a]) => {
     world.partition([[a.node]]);
     a.lasting.set('key', 'value');
-    const flushed = a.network.flush({ members: 'majority', timeoutMs: 500 });
+    const flushed = a.network.flush({ members: 'majority', majorityOf: 2, timeoutMs: 500 });
     a.network.leave();
     await assert.rejects(flushed, { code: 'ERR_NETWORK_NOT_JOINED' });
   });
@@ -205,24 +175,11 @@ for (const rejoins of [false, true]) {
   );
 }
 
-test('a failed member stops counting after reapEntryMs, and one that left never counts', async () => {
-  const run: Parameters<typeof withMembers>[1] = async (world, [a, b, c]) => {
-    await b.node.stop();
-    c.node.crash();
-    await world.until(() => a.network.peers().length === 1);
-    await assert.rejects(a.network.flush({ members: 'majority', timeoutMs: 15_000 }), TIMEOUT);
-    assert.deepEqual(
-      (await a.network.flush({ members: 'majority', timeoutMs: 7_000 })).holders,
-      [],
-    );
-  };
-  await withMembers(3, run, { tables: { reapEntryMs: 20_000 } });
-});
-
 test('a flush refuses wrong values of majorityOf and tables', async () => {
   await withMembers(1, async (_world, [{ network }]) => {
     const wrong = [
       { majorityOf: 3 },
+      { members: 'majority' },
       { members: 'majority', majorityOf: 0 },
       { tables: [] },
       { tables: [''] },
@@ -263,3 +220,20 @@ slow(
     });
   },
 );
+
+slow('a flush that times out names the members that have not confirmed', async () => {
+  await withMembers(3, async (world, [a]) => {
+    world.partition([[a.node]]);
+    a.table.set('key', 'value');
+    const expected = [
+      [{ members: 'all' }, /ms: no confirmation from n2, n3$/],
+      [
+        { members: 'majority', majorityOf: 3 },
+        /ms: only 1 of 3 members have them, which is no majority; no confirmation from n2, n3$/,
+      ],
+      [{ members: 1 }, /ms: 0 of 1 other members have them; no confirmation from n2, n3$/],
+    ] as const;
+    for (const [enough, message] of expected)
+      await assert.rejects(a.network.flush({ ...enough, timeoutMs: 100 }), { message });
+  });
+});

@@ -46,7 +46,7 @@ slow('a flush reports unreachable members as missing, also on timeout', async ()
   const hosts = nodes.map(({ host }) => host);
   cluster.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
   table.set('k', 'x');
-  const some = await cluster.settle(network.flush({ members: 'majority' }));
+  const some = await cluster.settle(network.flush({ members: 'majority', majorityOf: 4 }));
   assert.ok(some.holders.length >= 2 && !some.holders.includes(last.db.name));
   const two = await cluster.settle(network.flush({ members: 2 }));
   assert.deepEqual(two.missing, [names[3]]);

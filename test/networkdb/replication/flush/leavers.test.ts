@@ -45,22 +45,19 @@ test('a flush brings a leaver the writes that it missed while it was cut off', (
   }));
 
 // @shows flush-3
-slow(
-  'a leaver that has the write counts neither for a number nor for a majority, and makes no majority smaller',
-  async () => {
-    for (const members of [1, 'majority'] as const) {
-      await withMembers(2, async (world, [leaver, writer]) => {
-        const left = leaveSlowly(world, leaver);
-        writer.lasting.set('ann', 'banned');
-        await assert.rejects(writer.network.flush({ members, timeoutMs: 900 }), {
-          code: 'ERR_TIMEOUT',
-          message: /members that are leaving do not count \(n1\)/,
-        });
-        await left;
+slow('a leaver that has the write counts neither for a number nor for a majority', async () => {
+  for (const enough of [{ members: 1 }, { members: 'majority', majorityOf: 2 }] as const) {
+    await withMembers(2, async (world, [leaver, writer]) => {
+      const left = leaveSlowly(world, leaver);
+      writer.lasting.set('ann', 'banned');
+      await assert.rejects(writer.network.flush({ ...enough, timeoutMs: 900 }), {
+        code: 'ERR_TIMEOUT',
+        message: /members that are leaving do not count \(n1\)/,
       });
-    }
-  },
-);
+      await left;
+    });
+  }
+});
 
 slow('a stop beside a busy writer sends less than a byte for each entry that the others have', () =>
   withMembers(3, async (world, [leaver, writer]) => {
