@@ -77,7 +77,7 @@ export const WORKS = {
         return pages.every((page) => page?.round === round);
       },
       read: (n) => cache.get(keys[n % KEYS]!),
-      // A value that differs each time, because we send nothing for a repeated one.
+      // A value that differs each time, as that of a real update does.
       update: (n) =>
         cache.set(own[Math.floor(n / 100) % own.length]!, {
           round: -performance.now(),

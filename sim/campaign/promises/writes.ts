@@ -20,7 +20,7 @@ export const WRITE_RULES: readonly Rule[] = [
         const isSame = before?.owner === name && before.value === value && !isExpiring(table);
         const isKept = write.time === before?.time;
         const isLater = write.time > (before?.time ?? -1);
-        const isNewer = isSame ? isKept || (table === LASTING && isLater) : isLater;
+        const isNewer = isSame && table !== LASTING ? isKept : isLater;
         if ((after?.value ?? null) === value && (after?.owner ?? name) === name && isNewer)
           continue;
         yield `${write.life} wrote '${value}' over ${entryText(before)} at ${placeText(write)} and read ${entryText(after)}`;

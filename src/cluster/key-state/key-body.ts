@@ -25,7 +25,7 @@ import {
  *   301  revocations:           16 × fingerprint(4) count
  *   381  lineage:               16 × name(2)
  *   413  of the inventory: number of operator's keys, a bit for each key that could have fetched the sendable ones,
- *        and a bit for each that was added at run time or relisted
+ *        and a bit for each that was added at run time
  */
 
 /** Whether a body is in version 2 of the format. */

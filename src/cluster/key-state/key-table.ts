@@ -45,7 +45,7 @@
  *             other sendable key is exposed to the old and the new key from its start, so all of its holders know that
  *             step 3 ends it.
  *
- * Six rules reach beyond the one member or the one key that a row changes:
+ * Five rules reach beyond the one member or the one key that a row changes:
  *
  *   target key  While an operator moves a member to a new key (`targetKey()`), only the keys in the keyring admit.
  *   retirement  Once no member has a key to which the sendable keys are exposed, the members rotate back to the
@@ -61,9 +61,6 @@
  *               as for a process that has no other key, or when it finds that the operator is taking step 2 to it.
  *   dropping    A key that leaves one member's key file is only *dropped* there. It is revoked once a majority has answered
  *               a survey, and no member has it (`revokeDropped()`).
- *   relisting   An edit of the key file that brings a revoked key may be an earlier text that has arrived late. So the key
- *               is only noted as *relisted*, and stays revoked until all live members have relisted it (`reinstate()`).
- *               No member may count as failed then, so that one side of a partition does not decide alone.
  *
  * `nextKeys()` in `next-keys.ts` is the only way in which a member's keys change. It is a pure function. It picks the
  * rows and the keys that an event concerns, and `move()` in `moves.ts` looks up each new role here. Only
@@ -72,8 +69,8 @@
  * Invariants, which `sim/key-orders/` checks in every order of events:
  *
  *   1. A secret key is never part of a message.
- *   2. A revoked key does not admit. It stays revoked until a call names it (the rows `add`, `choose` and `unrevoke`),
- *      or all live members relist it. A restart with the key in the configuration is not enough. It decrypts only while
+ *   2. A revoked key does not admit. It stays revoked until a call names it (the rows `add`, `choose` and `unrevoke`).
+ *      A key file that lists it, or a restart with it in the configuration, is not enough. It decrypts only while
  *      it is still the member's primary key or its target key.
  *   3. Members that follow the procedure in `docs/run/keys.md` can read each other once messages arrive again.
  *   4. When all members have taken step 3 and messages arrive, neither the old key nor any key that it could have
@@ -96,7 +93,7 @@ export type KeyCause =
   /** `keyring.remove()` takes away a key that decrypts or admits. */
   | 'remove'
   /**
-   * At a start, the saved state lists the key as the operator's. Or a relisted key is no longer revoked. Or an edit of the
+   * At a start, the saved state lists the key as the operator's. Or an edit of the
    * key file puts a key first that admits already.
    */
   | 'configure'
@@ -117,7 +114,7 @@ export type KeyCause =
   /** A call or the end of a rotation replaces the key, or a peer or the key file says that it is revoked. */
   | 'revoke'
   /**
-   * A rotation to the key begins, all live members have relisted it, or a peer says that its revocation is lifted. The key
+   * A rotation to the key begins, or a peer says that its revocation is lifted. The key
    * does not admit here until another row gives it a role, even if it is in `encryption.keys`.
    */
   | 'unrevoke';

@@ -164,7 +164,7 @@ export function markNarrow(keys: KeyState, fingerprints: readonly string[] = [])
  * Restores the invariants that hold after any change. Every change to the keys of a running member ends with this call.
  */
 export function settle(before: KeyState, changed: KeyState): KeyState {
-  const tidied = tidy(before, takeBackRelisted(changed));
+  const tidied = tidy(before, changed);
   const listed = namesOf(operatorKeys(tidied));
   return {
     ...tidied,
@@ -182,14 +182,6 @@ function abortedKeys(before: KeyState, keys: KeyState): readonly RingKey[] {
   return [...before.aborted, ...before.sendable]
     .filter((key) => key.fingerprint === newKey)
     .slice(0, 1);
-}
-
-/** Makes a key one of the operator's again if the key file lists it anew and its revocation has been lifted. */
-function takeBackRelisted(keys: KeyState): KeyState {
-  const lifted = keys.relisted.filter(({ fingerprint }) => !isRevoked(keys, fingerprint));
-  if (lifted.length === 0) return keys;
-  const relisted = without(keys.relisted, lifted);
-  return move(lifted.reduce(addToRing, { ...keys, relisted }), 'configure', lifted);
 }
 
 /**

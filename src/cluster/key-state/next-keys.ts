@@ -5,7 +5,7 @@ import { addToRing, exposeTo, settle } from './moves.ts';
 import type { KeyringCall } from './on-call.ts';
 import { onCall } from './on-call.ts';
 import type { Edit } from './on-file.ts';
-import { onFile, reinstate, takeMissedStep } from './on-file.ts';
+import { onFile, takeMissedStep } from './on-file.ts';
 import type { Heard, Reaction } from './on-message.ts';
 import { onAnswer, onMessage, returnToFirstKey } from './on-message.ts';
 import type { NewRotation } from './on-rotation.ts';
@@ -25,8 +25,6 @@ export type KeyEvent =
   | KeyringCall
   /** The operator has edited the key file. */
   | ({ readonly type: 'file' } & Edit)
-  /** The key files of all live members have listed these revoked keys again. */
-  | { readonly type: 'reinstate'; readonly keys: readonly RingKey[] }
   /** This member begins a rotation. */
   | ({ readonly type: 'begin' } & NewRotation)
   /** The rotation that this member coordinates takes its next step, or is aborted. */
@@ -68,8 +66,6 @@ export function nextKeys(keys: KeyState, event: KeyEvent, moment: Moment): Outco
       return { keys: onCall(keys, event, moment) };
     case 'file':
       return onFile(keys, event, moment);
-    case 'reinstate':
-      return { keys: reinstate(keys, event.keys) };
     case 'begin':
       return { keys: begin(keys, event) };
     case 'advance':

@@ -27,8 +27,7 @@ import { begin, hurry, stop } from './on-rotation.ts';
  *   another first key                         begins a rotation to that key, which revokes all other keys at its end
  *   no longer the target key in first place   aborts that rotation, if the key is not in use yet
  *   a new key after the first                 acts as on `keyring.add()`
- *   a revoked key anew, after the first       notes that the key is relisted, and warns
- *   revoked keys alone                        relists none, because it is an earlier text, such as `save` has written
+ *   a revoked key after the first             ignores that key, and warns
  *   lost a key                                drops it, or hurries the rotation that will revoke it
  */
 
@@ -67,8 +66,7 @@ function follow(before: KeyState, { isUrgent, ring }: Edit, moment: Moment): Key
   const first = ring[0] as RingKey;
   const wasListed = ({ fingerprint }: RingKey): boolean => before.lastList.includes(fingerprint);
   const lost = without(operatorKeys(before), ring).filter(wasListed);
-  const isOutdated = ring.every((key) => isRevoked(before, key.fingerprint));
-  const gained = isOutdated ? [] : ring.slice(1).filter((key) => !wasListed(key));
+  const gained = ring.slice(1).filter((key) => !wasListed(key));
   const isNewFirst = first.fingerprint !== before.lastList[0];
   const target = rotationTarget(before);
   const staysInUse = [operatorKeys(before)[0], primaryKey(before)].some((key) =>
@@ -88,11 +86,7 @@ function follow(before: KeyState, { isUrgent, ring }: Edit, moment: Moment): Key
   // Step 3 takes a key away, and keeps a first key that was there before.
   if (isUrgent || (lost.length > 0 && wasListed(first))) keys = hurry(keys, moment);
 
-  const relisted = ring.filter(
-    (key) => isRevoked(keys, key.fingerprint) && includesKey([...keys.relisted, ...gained], key),
-  );
-  keys = { ...keys, relisted };
-  for (const key of without(gained, relisted))
+  for (const key of gained.filter((it) => !isRevoked(keys, it.fingerprint)))
     keys = settle(keys, move(addToRing(keys, key), 'add', [key]));
   // A rotation by file needs its keyring until it ends, and then revokes all old keys by itself.
   return rotationTarget(keys) !== undefined && keys.state.isRevoking
@@ -107,15 +101,6 @@ function drop(before: KeyState, lost: readonly RingKey[], moment: Moment): KeySt
   const keys = move(setRing(before, without(before.ring, lost), moment), 'unconfigure', lost);
   const dropped = [...new Set([...keys.dropped, ...namesOf(final)])];
   return settle(before, { ...keys, dropped });
-}
-
-/**
- * Lifts the revocation of the keys that the key files of all live members list again, unless our own file has lost them
- * meanwhile.
- */
-export function reinstate(keys: KeyState, agreed: readonly RingKey[]): KeyState {
-  const lifted = agreed.filter((key) => includesKey(keys.relisted, key));
-  return settle(keys, move(keys, 'unrevoke', lifted));
 }
 
 /**

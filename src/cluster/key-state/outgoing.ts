@@ -50,7 +50,7 @@ export function keyMessageOf(
   // While an operator moves us to a new key, we pass on no keys to join with, because a thief of the old key may have
   // planted one among them.
   const admitting = targetKey(keys) === undefined ? admittingKeys(keys).filter(isShown) : [];
-  const added = namesOf([...keysWith(keys, 'added'), ...keys.relisted]);
+  const added = namesOf(keysWith(keys, 'added'));
   const narrow = namesOf(keys.sendable.filter((key) => isNarrow(keys, key) && isShown(key)));
   return {
     kind,

@@ -24,11 +24,6 @@ export interface KeyState extends Side {
   /** The keys with a role other than absent or revoked. The operator's keys stand in the operator's order. */
   readonly held: readonly HeldKey[];
   readonly revocations: Revocations;
-  /**
-   * The revoked keys that an edit of the key file lists again. They stay revoked until the files of all live members
-   * list them (see "relisting" in `key-table.ts`).
-   */
-  readonly relisted: readonly RingKey[];
   /** The keys that may be sent. They are compared by their bytes, so nobody who lacks a key can make it sendable. */
   readonly sendable: readonly RingKey[];
   /**
@@ -90,7 +85,6 @@ export const NO_KEYS: KeyState = Object.freeze({
   ring: [],
   held: [],
   revocations: new Map(),
-  relisted: [],
   sendable: [],
   exposedTo: [],
   narrow: [],

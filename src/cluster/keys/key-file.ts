@@ -280,15 +280,17 @@ export class KeyFile {
   #apply(edit: Edit): void {
     const { store } = this.#parts;
     const brought = without(edit.ring.slice(1), usableKeys(store.keys));
+    const { lastList } = store.keys;
     const { keys, refusedKey } = store.apply({ type: 'file', ...edit });
     if (refusedKey !== undefined) {
       this.#isUnsaved ||= this.#isOurs;
       const reason = `its first key, ${refusedKey.fingerprint}, is revoked, so correct whatever wrote the file`;
       return this.#context.warn.keyFileInvalid(shownKeyPath(this.#path), fault(this.#path, reason));
     }
-    if (keys.relisted.length > 0) {
+    const revoked = namesOf(brought).filter((it) => isRevoked(keys, it) && !lastList.includes(it));
+    if (revoked.length > 0) {
       this.#warn(
-        `the key file ${this.#path} lists the revoked key ${namesOf(keys.relisted).join(' and ')}, which returns only if you add it to the files of all members: unless you mean to, correct whatever wrote the file`,
+        `the key file ${this.#path} lists the revoked key ${revoked.join(' and ')}, which stays revoked: correct whatever wrote the file`,
       );
     }
     // Sparing these keys would be unsafe, because a key that is new to us may be an old one that has leaked.

@@ -161,7 +161,7 @@ function summaryOf(keys: KeyState): string {
   const { exposedTo, held, isByHand, isUrgent, revocations, ring, sendable } = keys;
   const roles = held.map(({ key, role }) => `${key.fingerprint} ${role}`);
   const lists = [namesOf(ring), roles, namesOf(sendable), exposedTo, [...revocations]];
-  const marks = [keys.narrow, namesOf(keys.relisted), isByHand, isUrgent, keys.lastList];
+  const marks = [keys.narrow, isByHand, isUrgent, keys.lastList];
   return [...lists, ...marks].join('/');
 }
 

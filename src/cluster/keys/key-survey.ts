@@ -2,7 +2,7 @@ import type { RingKey } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
 import type { MemberRecord, Uses } from '../../memberlist/index.ts';
-import { admittingKeys, isSameKey, isSendable, operatorKeys, without } from '../key-state/state.ts';
+import { admittingKeys, isSameKey, isSendable, operatorKeys } from '../key-state/state.ts';
 import type { MajorityContext } from './majority.ts';
 import type { KeyTransport } from './key-transport.ts';
 import { newToken } from './tokens.ts';
@@ -11,8 +11,7 @@ import { holdsUpRetirement, retirementKey } from '../key-state/on-rotation.ts';
 import type { RotationCoordinator } from './rotation-coordinator.ts';
 import type { KeyStore } from './key-store.ts';
 
-export type SurveyContext = Uses<'ports' | 'table'> &
-  MajorityContext & { readonly rejoin: { readonly lost: { readonly size: number } } };
+export type SurveyContext = Uses<'ports' | 'table'> & MajorityContext;
 
 interface Parts {
   readonly store: KeyStore;
@@ -37,8 +36,6 @@ interface Search {
  *   a key has left our key file                    It is revoked once a majority answers, and no member has it.
  *   a removed key could have fetched rotated ones  A retirement gives those up once no member has it, because such a member
  *                                                  would hand the next rotated key to the removed key's holders as well.
- *   our key file lists a revoked key again         It returns if the files of all members do, and none counts as failed.
- *                                                  We ask once, so the member whose file is edited last finds that out.
  *
  * The member encrypts its questions with the operator's first key. So a process that has only the removed key cannot
  * answer, and cannot hold anything up.
@@ -55,9 +52,6 @@ export class KeySurvey {
    * it lags, each survey costs only one datagram.
    */
   #behind: MemberRecord | null = null;
-  /** The revoked keys that our key file listed at the last review, and those that no answer has turned down since. */
-  #relisted: readonly RingKey[] = [];
-  #agreed: readonly RingKey[] = [];
 
   constructor(context: SurveyContext, parts: Parts) {
     this.#context = context;
@@ -66,12 +60,7 @@ export class KeySurvey {
 
   /** Call it at the start, and after each change of the keys. */
   review(): void {
-    const { relisted } = this.#parts.store.keys;
-    const hasGained = without(relisted, this.#relisted).length > 0;
-    this.#agreed = hasGained ? relisted : this.#agreed.filter((key) => relisted.includes(key));
-    this.#relisted = relisted;
-    if (hasGained) this.#pause(0);
-    else if (this.#timer === null && this.#target() !== null) this.#pause();
+    if (this.#timer === null && this.#target() !== null) this.#pause();
   }
 
   stop(): void {
@@ -91,7 +80,6 @@ export class KeySurvey {
     if (search === null || member === undefined || !isSameKey(seal, search.key)) return;
     search.triesLeft.set(member, 0);
     search.answered = isOutnumbered === true ? null : (search.answered?.add(member) ?? null);
-    this.#agreed = this.#agreed.filter(({ fingerprint }) => inventory.added.includes(fingerprint));
     if (!holdsUpRetirement(this.#parts.store.keys, inventory.operatorKeys)) return;
     this.#behind = member;
     this.holdUps += 1;
@@ -101,14 +89,14 @@ export class KeySurvey {
   /** The key under which we ask, or null if there is nothing to find out. */
   #target(): RingKey | null {
     const { keys } = this.#parts.store;
-    const isOpen = keys.dropped.length + this.#agreed.length > 0;
+    const isOpen = keys.dropped.length > 0;
     return retirementKey(keys) ?? (isOpen ? operatorKeys(keys)[0] : null) ?? null;
   }
 
-  #pause(leastMs = PAUSE_MS): void {
+  #pause(): void {
     const { clock, random } = this.#context.ports;
     this.stop();
-    this.#timer = clock.schedule(leastMs * (1 + randomFraction(random)), () => this.#round());
+    this.#timer = clock.schedule(PAUSE_MS * (1 + randomFraction(random)), () => this.#round());
   }
 
   #round(): void {
@@ -142,11 +130,8 @@ export class KeySurvey {
 
   #conclude({ answered, key: { fingerprint } }: Search): void {
     const { coordinator, store } = this.#parts;
-    const { absent, rejoin, table } = this.#context;
-    const [count, keys] = [(answered?.size ?? -1) + 1, this.#agreed];
-    this.#agreed = [];
-    if (count >= table.memberCount() && rejoin.lost.size === 0)
-      store.apply({ type: 'reinstate', keys });
+    const { absent } = this.#context;
+    const count = (answered?.size ?? -1) + 1;
     if (absent.isMajority(count)) store.apply({ type: 'revokeDropped' });
     // A retirement revokes the keys of `rotateKey({ key })`.
     else if (admittingKeys(store.keys).some((key) => isSendable(store.keys, key)))

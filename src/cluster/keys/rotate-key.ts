@@ -46,7 +46,8 @@ export interface RotateKeyOptions extends WaitOptions {
    * Stores the list of keys that processes start with, in the format of `encryption.keys`. It is awaited with the present
    * keys and the new one before any member gets that key, and with the new key alone at the end. If another change of
    * key overlaps this one, the last list has the key that has won. It fails by rejecting, or with a
-   * response whose `ok` is false or whose status is 400 or more, also inside `Promise.all()`.
+   * response whose `ok` is false or whose status is 400 or more, also inside `Promise.all()`. It needs a process that has met
+   * another member, or is its own only seed.
    */
   readonly save?: (keys: string[]) => unknown;
 }

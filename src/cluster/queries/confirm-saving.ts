@@ -31,30 +31,25 @@ export async function confirmSaving(context: Context): Promise<void> {
 }
 
 /**
- * Refuses a process that may have missed its cluster. Without seeds, a job looks like a single replica, except that it
- * calls at its start. It is then refused until it has met a member, so that its retries do not get through. If nothing
- * has ever run at its seeds, the member that it meets may be just another such job, and does not count.
+ * Refuses a process that may have missed its cluster. Without seeds, a job looks like a single replica. If nothing has
+ * ever run at its seeds, a member that it meets may be just another such job, and does not count.
  */
 function assertInCluster(context: Context): void {
-  const { absent, local, ports, seeds } = context;
-  if (ports.clock.now() - local.listedAt < JOB_MS) jobs.add(local);
+  const { absent, ports, seeds } = context;
   const hosts = seeds.hosts();
   const hasWrongSeeds =
     seeds.targets.length > 0 && hosts.every((it) => seeds.wasClosed(it) && !absent.hasKnown(it));
-  if (absent.hasMetMember && !(hasWrongSeeds && jobs.has(local))) return;
+  if (absent.hasMetMember && !hasWrongSeeds) return;
   const { stranger } = context.keyManager.foreign;
   if (stranger !== null && ports.clock.now() - stranger.at < STRANGER_MS) {
     const text = `this process has met no member, and ${stranger.host} sends to it with another key, which save() could overwrite: restart this process with the stored key, or stop that one`;
     throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
   }
-  const isOwnSeed = hosts.length > 0 && hosts.every((seed) => isOwnAddress(context, seed));
-  if (isOwnSeed || (seeds.targets.length === 0 && !jobs.has(local))) return;
+  if (hosts.length > 0 && hosts.every((seed) => isOwnAddress(context, seed))) return;
   const text = `this process has met no member at its seeds, so save() could overwrite the key of a cluster that it has missed: give it the service's seeds and ports, or, if it is the only replica, its own address as its only seed`;
   throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
 }
 
 const PAUSE_MS = 500;
-const jobs = new WeakSet();
-const JOB_MS = 60_000;
 /** Members that have lost their seed try it again within this time. */
 const STRANGER_MS = 600_000;

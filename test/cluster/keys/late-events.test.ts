@@ -65,28 +65,18 @@ class Service {
 
 const STEPS = [[OLD, NEW], [NEW, OLD], [NEW]];
 
-slow('a revoked key returns through key files only once all of them list it again', async () => {
+slow('a revoked key stays revoked although all key files list it again', async () => {
   const service = await Service.after(...STEPS);
-  for (const at of [0, 1]) {
+  for (const at of [0, 1, 2]) {
     service.write([at], [NEW, OLD]);
     assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME]);
     assert.match(service.warnings[at] ?? '', RegExp(`^WARN_KEY_FILE .*revoked key ${OLD_NAME}`));
   }
-  service.write([2], [NEW, OLD]);
-  assert.deepEqual(service.keys, [BOTH, BOTH, BOTH]);
-  assert.equal(service.warnings.filter((text) => text.includes('was added again')).length, 3);
-
-  service.write([0, 1, 2], [NEW]);
-  service.cluster.runFor(90_000);
-  service.write([0], [NEW, OLD]);
-  assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME], 'step 3 revokes it again');
-  await service.cluster.close();
-});
-
-slow('a revoked key that has returned through the key files can become the first key', async () => {
-  const service = await Service.after(...STEPS, [NEW, OLD], [OLD, NEW], [OLD]);
-  service.cluster.runFor(10_000);
-  assert.deepEqual(service.keys, [OLD_NAME, OLD_NAME, OLD_NAME]);
+  service.write([0, 1, 2], [OLD, NEW]);
+  service.write([0, 1, 2], [OLD]);
+  assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME], 'nor can it become the first');
+  for (const at of [0, 1, 2]) await service.restart(at, [NEW, OLD]);
+  assert.deepEqual(service.keys, [NEW_NAME, NEW_NAME, NEW_NAME], 'nor return with a restart');
   await service.cluster.close();
 });
 

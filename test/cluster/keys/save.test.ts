@@ -144,16 +144,17 @@ test("a write that lands after its controller has died replaces another controll
   });
 });
 
-slow('a single replica saves its own key, at its start if it is its own seed', async () => {
-  for (const isOwnSeed of [false, true])
-    await simulate({ ...options, nodes: 0 }, async (world) => {
-      const { db, host } = await world.spawn({ join: false });
-      if (isOwnSeed) db.setBootstrap([host]);
-      else await world.sleep(61_000);
-      let stored = [OLD];
-      await db.rotateKey({ revoke: true, key: NEW, save: (keys) => (stored = keys) });
-      assert.deepEqual([stored, await admits(world, NEW)], [[NEW], true]);
-    });
+slow('a single replica saves its own key only if it is its own seed', async () => {
+  await simulate({ ...options, nodes: 0 }, async (world) => {
+    const { db, host } = await world.spawn({ join: false });
+    let stored = [OLD];
+    const rotate = () => db.rotateKey({ revoke: true, key: NEW, save: (keys) => (stored = keys) });
+    await world.sleep(61_000);
+    await assert.rejects(rotate(), { code: 'ERR_ROTATION_BLOCKED' });
+    db.setBootstrap([host]);
+    await rotate();
+    assert.deepEqual([stored, await admits(world, NEW)], [[NEW], true]);
+  });
 });
 
 slow('a job without seeds, or with a wrong port, saves nothing until it has joined', async () => {
@@ -173,6 +174,19 @@ slow('a job without seeds, or with a wrong port, saves nothing until it has join
       await rotate();
       assert.deepEqual([stored, await admits(world, OLD)], [[NEW], false]);
     });
+});
+
+slow('jobs with wrong seeds that meet each other save nothing, however long they run', async () => {
+  await simulate(options, async (world) => {
+    const jobs = [await world.spawn({ join: false }), await world.spawn({ join: false })];
+    await jobs[1]!.db.join([jobs[0]!.host]);
+    const { db } = jobs[0]!;
+    await db.join([`${world.node('n1').host}:17946`]).catch(() => world.sleep(120_000));
+    const save = (): void => assert.fail('it has saved');
+    await assert.rejects(db.rotateKey({ revoke: true, key: NEW, save }), {
+      code: 'ERR_ROTATION_BLOCKED',
+    });
+  });
 });
 
 slow('of two revocations at once, one fails and names the key of the other', async () => {
