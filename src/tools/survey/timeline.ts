@@ -76,7 +76,9 @@ export class Timeline {
 function sequel(former: readonly Chapter[] | undefined, story: readonly Chapter[]): Chapter[] {
   const firstNew = story.findIndex(({ isNew }) => isNew);
   if (firstNew < 0) return [];
-  const end = story.findIndex(({ kind }, at) => at >= firstNew - 1 && kind === former?.at(-1)?.kind);
+  const end = story.findIndex(
+    ({ kind }, at) => at >= firstNew - 1 && kind === former?.at(-1)?.kind,
+  );
   return story.slice(end < 0 ? firstNew : end + 1);
 }
 

@@ -78,10 +78,10 @@ test('each failed check and each return is one event with its reason, and no war
   }
   assert.deepEqual(await eventsOf(shop, 'listed', 'unlisted'), [
     'unlisted shop/orders on d2: its check failed (d2)',
-    'listed shop/orders on d2: its check passes (d1,d2)',
-    'unlisted shop/orders on d2: its check failed with status 503 (d1,d2)',
-    'listed shop/orders on d2: its check passes (d1,d2)',
-    'unlisted shop/orders on d2: its check failed (d1,d2)',
+    'listed shop/orders on d2: its check passes (d2)',
+    'unlisted shop/orders on d2: its check failed with status 503 (d2)',
+    'listed shop/orders on d2: its check passes (d2)',
+    'unlisted shop/orders on d2: its check failed (d2)',
   ]);
   assert.deepEqual(warnings, []);
   await shop.kill(2);
@@ -94,14 +94,14 @@ test('each failed check and each return is one event with its reason, and no war
 
 const REFUSED = new TypeError('postgres://ada:secret@db', { cause: { code: 'ECONNREFUSED' } });
 const FAULTS: Record<string, (shop: Shop) => unknown> = {
-  'its check threw ECONNREFUSED (d1,d2,d3)': (shop) =>
+  'its check threw ECONNREFUSED (d3)': (shop) =>
     orders(shop, 3).register(3, { check: () => Promise.reject(REFUSED) }),
-  'its check timed out after 1000 ms (d1,d2,d3)': (shop) =>
+  'its check timed out after 1000 ms (d3)': (shop) =>
     orders(shop, 3).register(3, { check: () => new Promise(() => undefined) }),
-  'its member drains or stops (d1,d2,d3)': (shop) => shop.node(3).db.drain(),
-  'its program has withdrawn it (d1,d2,d3)': (shop) => void orders(shop, 3).withdraw(),
-  'withdrawn (d1,d2)': (shop) => settleFully(shop, shop.node(3).db.stop()),
-  'its member does not answer (d1,d2)': (shop) => shop.kill(3),
+  'its member drains or stops (d3)': (shop) => shop.node(3).db.drain(),
+  'its program has withdrawn it (d3)': (shop) => void orders(shop, 3).withdraw(),
+  'withdrawn (d1)': (shop) => settleFully(shop, shop.node(3).db.stop()),
+  'its member does not answer (d1)': (shop) => shop.kill(3),
 };
 for (const [reason, cause] of Object.entries(FAULTS)) {
   slow(`an instance leaves the list with the event: ${reason}`, async () => {
@@ -128,10 +128,47 @@ slow('the readers record that a frozen instance has left the list and returned',
   shop.node(3).runtime.pause(20_000);
   await shop.sleep(60_000);
   assert.deepEqual(await eventsOf(shop, 'listed', 'unlisted'), [
-    'listed shop/orders on d3 (d1,d2,d3)',
-    'unlisted shop/orders on d3: its member does not answer (d1,d2)',
-    'listed shop/orders on d3 (d1,d2)',
+    'listed shop/orders on d3 (d1)',
+    'unlisted shop/orders on d3: its member does not answer (d1)',
+    'listed shop/orders on d3 (d1)',
   ]);
+  // That journal lacks the instance's own reasons, so the finding has the present one.
+  orders(shop, 3).register(3, { check: () => new Response(null, { status: 503 }) });
+  await shop.sleep(3_000);
+  assert.match(
+    (await shop.run(['status'])).output,
+    /d3 is left out .*: check failed with status 503/,
+  );
+  await shop.close();
+});
+
+slow('a kill that a frozen reader learns of late unlists its instance once', async () => {
+  const shop = await Shop.of(3);
+  for (const number of [1, 2, 3]) orders(shop, number).register(number);
+  await shop.sleep(5_000);
+  const { queries, localMember } = shop.node(1).db;
+  const [surveyor, timeline] = [new Surveyor(queries, () => [localMember]), new Timeline(queries)];
+  const followed: string[] = [];
+  const follow = async (ms: number): Promise<void> => {
+    for (const end = shop.clock.now() + ms; shop.clock.now() < end; await shop.sleep(2_000)) {
+      const members = answeredOf(await settleFully(shop, surveyor.survey()));
+      for (const { kind, text } of await settleFully(shop, timeline.update(members)))
+        if (text.includes('d3') && kind !== 'suspect') followed.push(kind);
+    }
+  };
+  await follow(1);
+  shop.node(2).runtime.pause(35_000);
+  await shop.kill(3);
+  await follow(40_000);
+  await shop.add({ nodeName: 'd3' }, shop.node(3).host);
+  orders(shop, 4).register(3);
+  await follow(20_000);
+  const events = await eventsOf(shop, 'listed', 'unlisted');
+  assert.deepEqual(
+    events.filter((it) => it.includes('on d3')).map((it) => it.split(' ')[0]),
+    ['listed', 'unlisted', 'listed'],
+  );
+  assert.deepEqual(followed.toSorted(), ['fail', 'join', 'join', 'listed', 'listed', 'unlisted']);
   await shop.close();
 });
 
@@ -144,7 +181,7 @@ slow(
     orders(shop, 2).register(2, { check: () => (checks += 1) > 300 || checks % 2 === 0 });
     await shop.sleep(310_000);
     const events = await eventsOf(shop, 'listed', 'unlisted');
-    assert.deepEqual([events.length, events[0]], [11, 'listed shop/orders on d1 (d1,d2)']);
+    assert.deepEqual([events.length, events[0]], [11, 'listed shop/orders on d1 (d1)']);
     const { queries, localMember } = shop.node(1).db;
     const members = answeredOf(
       await settleFully(shop, new Surveyor(queries, () => [localMember]).inquire()),
@@ -190,49 +227,18 @@ async function afterIncident(logged: string[] = []): Promise<Shop> {
   return shop;
 }
 
-slow(
-  'an ejection and a return are one line each, although each caller has its own time',
-  async () => {
-    const logged: string[] = [];
-    const shop = await afterIncident(logged);
-    assert.match(
-      (await eventsOf(shop, 'ejected', 'returned')).join('\n'),
-      /^ejected shop\/orders on d4: 3 calls in a row failed .* \(d1,d2\)\nreturned shop\/orders on d4: .* \(d1,d2\)$/,
-    );
-    assert.deepEqual(
-      logged.map((line) => /returned/.test(line)),
-      [false, false, true, true],
-    );
-    assert.equal((await shop.run(['status'])).output, 'shop: OK, 5 members\n');
-    await shop.close();
-  },
-);
-
-test('a caller that ejects an instance after its return elsewhere gets a line of its own', async () => {
-  const shop = await Shop.of(2);
-  const timeline = new Timeline(shop.node(1).db.queries);
-  const surveyor = new Surveyor(shop.node(1).db.queries, () => [shop.node(1).db.localMember]);
-  const followed: string[] = [];
-  for (const [number, kind] of [
-    [1, 'ejected'],
-    [1, 'returned'],
-    [2, 'ejected'],
-    [1, 'ejected'],
-  ] as const) {
-    shop.node(number).db.node.recordEvent(kind, 'x', 'calls to x');
-    await shop.sleep(5_000);
-    const members = answeredOf(await settleFully(shop, surveyor.survey()));
-    followed.push(...(await settleFully(shop, timeline.update(members))).map((it) => it.kind));
-  }
-  assert.deepEqual(
-    followed.filter((kind) => kind !== 'join'),
-    ['ejected', 'returned', 'ejected'],
+slow("each caller's ejection and return are events of their own", async () => {
+  const logged: string[] = [];
+  const shop = await afterIncident(logged);
+  assert.match(
+    (await eventsOf(shop, 'ejected', 'returned')).join('\n'),
+    /^ejected shop\/orders on d4: 3 calls in a row failed .* \(d1\)\nejected .* \(d2\)\nreturned shop\/orders on d4: .* \(d1\)\nreturned .* \(d2\)$/,
   );
-  assert.deepEqual(await eventsOf(shop, 'ejected', 'returned'), [
-    'ejected x (d1)',
-    'returned x (d1)',
-    'ejected x (d1,d2)',
-  ]);
+  assert.deepEqual(
+    logged.map((line) => /returned/.test(line)),
+    [false, false, true, true],
+  );
+  assert.equal((await shop.run(['status'])).output, 'shop: OK, 5 members\n');
   await shop.close();
 });
 
@@ -251,7 +257,7 @@ slow(
     );
     assert.deepEqual(
       events.filter(({ subject }) => subject?.startsWith('calls')).map(({ kind }) => kind),
-      ['ejected', 'returned'],
+      ['ejected', 'ejected', 'returned', 'returned'],
     );
     await shop.close();
   },

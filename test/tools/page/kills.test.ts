@@ -51,7 +51,7 @@ for (const moment of ['before', 'after']) {
   });
 }
 
-slow('a late report of a kill joins the first, unless the member has run since', async () => {
+slow('reports of one process and incarnation are one event, however late they come', async () => {
   const { shop, client, survey, close } = await watched();
   const timeline = new Timeline(client);
   const failuresOf = async (name: string): Promise<string[]> => {
@@ -70,7 +70,7 @@ slow('a late report of a kill joins the first, unless the member has run since',
   await settleFully(shop, timeline.update(answeredOf(await survey())));
   await shop.kill(5);
   await shop.sleep(60_000);
-  assert.deepEqual(await failuresOf('d5'), ['d1,d2', 'd3']);
+  assert.deepEqual(await failuresOf('d5'), ['d1,d2,d3']);
   await close();
 });
 
@@ -176,6 +176,27 @@ slow('a process that freezes twice fails twice', async () => {
     await shop.sleep(50_000);
   }
   assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join', 'fail', 'join']);
+  await shop.close();
+});
+
+slow('a process that returns after the others have forgotten it joins again', async () => {
+  const shop = await Shop.of(3);
+  for (let round = 0; round < 2; round += 1) {
+    shop.node(3).runtime.pause(170_000);
+    await shop.sleep(200_000);
+  }
+  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'fail', 'join', 'fail', 'join']);
+  await shop.close();
+});
+
+slow('a leave that a cut-off member has missed is no failure', async () => {
+  const shop = await joinedByThird();
+  shop.split(1);
+  await settleFully(shop, shop.node(3).db.stop());
+  await shop.sleep(40_000);
+  shop.split(1, 'mend');
+  await shop.sleep(60_000);
+  assert.deepEqual(await historyOf(shop, 'd3'), ['join', 'leave']);
   await shop.close();
 });
 
