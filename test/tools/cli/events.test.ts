@@ -150,7 +150,9 @@ slow('a kill that a frozen reader learns of late unlists its instance once', asy
   const [surveyor, timeline] = [new Surveyor(queries, () => [localMember]), new Timeline(queries)];
   const followed: string[] = [];
   const follow = async (ms: number): Promise<void> => {
-    for (const end = shop.clock.now() + ms; shop.clock.now() < end; await shop.sleep(2_000)) {
+    const end = shop.clock.now() + ms;
+    while (shop.clock.now() < end) {
+      await shop.sleep(2_000);
       const members = answeredOf(await settleFully(shop, surveyor.survey()));
       for (const { kind, text } of await settleFully(shop, timeline.update(members)))
         if (text.includes('d3') && kind !== 'suspect') followed.push(kind);

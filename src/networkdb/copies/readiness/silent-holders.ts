@@ -176,11 +176,12 @@ export function silentHolderWait(holders: readonly FailedHolder[]): {
   wayOut: string;
 } {
   const names = holders.map(({ name }) => name);
+  const forget = `run networkdb forget ${names.length > 1 ? 'for each of ' : ''}${listed(names)}`;
   if (holders.every(({ hasEnded }) => hasEnded)) {
     const text = `a member that has ended (${listed(names)}) has its lasting entries in its tables file; it waits ${RESTART_MS / 1_000} s for a restart`;
-    return { text, wayOut: `start that member, or run networkdb forget ${names[0]}` };
+    return { text, wayOut: `start that member, or ${forget}` };
   }
   const text = `${mayStillRun(holders)}; it waits until that member returns or its port is closed, and ${RESTART_MS / 1_000} s more if it has a tables file`;
-  const wayOut = `if it is gone for good, run networkdb forget ${names[0]}, or take it off the seeds`;
+  const wayOut = `if it is gone for good, ${forget}, or take it off the seeds`;
   return { text, wayOut };
 }
