@@ -59,6 +59,7 @@ export class SmallVolume extends MemoryFiles {
     };
     const volume: Volume = {
       isPipe: async () => false,
+      isPoolBusy: async () => false,
       nameOnItsMount: async (path) => path,
       exposure: async () => this.exposure,
       edit: (path, work) => work(this.#open(path)),

@@ -1,7 +1,8 @@
 import { constants } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
-import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
 
+import type { OpenFile } from './thread-pool.ts';
+import { openFile } from './thread-pool.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /*
@@ -25,18 +26,18 @@ export function openDurable(
   path: string,
   how: 'a+' | 'r+' | 'wx',
   mode?: number,
-): Promise<FileHandle> {
-  return open(path, FLAGS[how] | (hasPermissionModel() ? O_SYNC : 0), mode);
+): Promise<OpenFile> {
+  return openFile(path, FLAGS[how] | (hasPermissionModel() ? O_SYNC : 0), mode);
 }
 
 /** Appends to a file that was opened with `a+`, and resolves when that is on the disk. */
-export async function appendDurable(file: FileHandle, piece: string | Uint8Array): Promise<void> {
+export async function appendDurable(file: OpenFile, piece: string | Uint8Array): Promise<void> {
   const bytes = typeof piece === 'string' ? Buffer.from(piece) : piece;
   for (let at = 0; at < bytes.length;) at += (await file.write(bytes, at)).bytesWritten;
   if (!APPENDS_SYNC || bytes.length === 0) await syncDurable(file, 'datasync');
 }
 
-export async function syncDurable(file: FileHandle, how: 'sync' | 'datasync'): Promise<void> {
+export async function syncDurable(file: OpenFile, how: 'sync' | 'datasync'): Promise<void> {
   if (!hasPermissionModel()) await file[how]();
 }
 
@@ -45,16 +46,24 @@ function hasPermissionModel(): boolean {
 }
 
 /**
- * Syncs a folder, so that the name of a new or renamed file outlasts a power cut. Windows, some volumes and Node's
- * permission model do not allow that, which is no failure.
+ * Makes the name of a new or renamed file outlast a power cut, by a sync of its folder. Windows and some volumes do not
+ * allow that, which is no failure.
  */
-export async function syncFolder(path: string): Promise<void> {
+export async function syncFileName(path: string): Promise<void> {
+  if (hasPermissionModel()) return writeFirstByteBack(path);
   try {
-    await using folder = await open(path);
+    await using folder = await openFile(dirname(path));
     await folder.sync();
   } catch (error) {
     if (!CANNOT_SYNC_FOLDERS.has(systemCode(error))) throw error;
   }
+}
+
+/** A file system with a journal, such as ext4, commits a file's rename together with the next write that it syncs. */
+async function writeFirstByteBack(path: string): Promise<void> {
+  await using file = await openDurable(path, 'r+');
+  const { buffer, bytesRead } = await file.read(new Uint8Array(1), 0, 1, 0);
+  await file.write(buffer, 0, bytesRead, 0);
 }
 
 const CANNOT_SYNC_FOLDERS = new Set<string | null>([
@@ -65,5 +74,4 @@ const CANNOT_SYNC_FOLDERS = new Set<string | null>([
   'ENOSYS',
   'ENOTSUP',
   'EPERM',
-  'ERR_ACCESS_DENIED',
 ]);

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Stats } from 'node:fs';
-import { open, readlink, unlink, utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 
 import type { FileLock } from '../files.ts';
 import { isOutOfSpace } from '../files.ts';
 import { finalPath } from './final-path.ts';
+import { disk, openFile } from './thread-pool.ts';
 import { systemCode } from './transport/sockets.ts';
 import type { Timer } from '../time/clock.ts';
 import { realInterval, realNow } from './timers.ts';
@@ -70,7 +70,10 @@ export class NodeFileLock implements FileLock {
   }
 
   async #acquire(): Promise<Outcome> {
+    // Unless the file is a link, this one call confirms the lock.
+    if (await this.#hasOurToken(`${this.#path}.lock`)) return ['kept'];
     const path = `${await finalPath(this.#path)}.lock`;
+    if (await this.#hasOurToken(path)) return ['kept'];
     const claim = await readClaim(path);
     if (this.#isOurs(claim)) return ['kept'];
     await this.#release();
@@ -84,10 +87,12 @@ export class NodeFileLock implements FileLock {
     const inode = await createClaim(path, lines);
     if (inode === null) return busyWith(await readClaim(path).catch(() => null));
     this.#inode = inode;
-    const timer = realInterval(
-      TOUCH_MS,
-      () => void this.#touch(path, lines).catch(() => undefined),
-    );
+    let touch: Promise<unknown> | null = null;
+    const ended = (): null => (touch = null);
+    // On a volume that hangs, touches would pile up.
+    const timer = realInterval(TOUCH_MS, () => {
+      touch ??= this.#touch(path, lines).then(ended, ended);
+    });
     this.#held = { path, timer };
     return ['taken'];
   }
@@ -100,7 +105,8 @@ export class NodeFileLock implements FileLock {
     const outcome = await new Promise<Outcome[0]>((done) => removal.acquire(done));
     if (outcome === 'busy') return false;
     try {
-      if (isDeepStrictEqual(await readClaim(path), claim)) await unlink(path).catch(unlessGone);
+      if (isDeepStrictEqual(await readClaim(path), claim))
+        await disk.unlink(path).catch(unlessGone);
       return true;
     } finally {
       await new Promise<void>((done) => removal.release(done));
@@ -112,14 +118,20 @@ export class NodeFileLock implements FileLock {
     const { path, timer } = this.#held;
     this.#held = null;
     timer.cancel();
-    if (this.#isOurs(await readClaim(path))) await unlink(path);
+    if (this.#isOurs(await readClaim(path))) await disk.unlink(path);
   }
 
   async #touch(path: string, lines: string): Promise<void> {
-    const claim = await readClaim(path);
-    if (!this.#isOurs(claim)) return;
-    await utimes(path, new Date(), new Date());
-    if (claim?.line === '') await writeFile(path, lines, { flag: 'r+' });
+    const isWritten = await this.#hasOurToken(path);
+    if (!isWritten && !this.#isOurs(await readClaim(path))) return;
+    await disk.utimes(path, new Date(), new Date());
+    if (!isWritten) await disk.writeFile(path, lines, { flag: 'r+' });
+  }
+
+  /** `readFile` passes the thread pool once. It opens the file, so NFS asks its server, which it need not for a `stat`. */
+  async #hasOurToken(path: string): Promise<boolean> {
+    if (this.#held === null) return false;
+    return (await disk.readFile(path, 'utf8').catch(() => '')).includes(this.#token);
   }
 
   #isOurs(claim: Claim | null): boolean {
@@ -146,7 +158,7 @@ function unlessGone(error: unknown): null {
 }
 
 async function readClaim(path: string): Promise<Claim | null> {
-  const file = await open(path).catch(unlessGone);
+  const file = await openFile(path).catch(unlessGone);
   if (file === null) return null;
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(MAX_CLAIM_BYTES));
@@ -170,7 +182,7 @@ function inodeOf({ ino, birthtimeMs }: Stats): string {
 
 /** @returns the new file's inode if it stays empty, '' if it is written, or null if another process was faster */
 async function createClaim(path: string, lines: string): Promise<string | null> {
-  const file = await open(path, 'wx', 0o644).catch((error: unknown) => {
+  const file = await openFile(path, 'wx', 0o644).catch((error: unknown) => {
     if (systemCode(error) === 'EEXIST') return null;
     throw error;
   });
@@ -182,7 +194,7 @@ async function createClaim(path: string, lines: string): Promise<string | null> 
     const stats = await file.stat();
     return stats.size === 0 ? inodeOf(stats) : '';
   } catch (error) {
-    await unlink(path);
+    await disk.unlink(path);
     throw error;
   } finally {
     await file.close();
@@ -190,7 +202,7 @@ async function createClaim(path: string, lines: string): Promise<string | null> 
 }
 
 async function placeOfProcess(): Promise<string> {
-  return `${hostname()} ${await readlink('/proc/self/ns/pid').catch(() => '-')}`;
+  return `${hostname()} ${await disk.readlink('/proc/self/ns/pid').catch(() => '-')}`;
 }
 
 function hasEnded(pid: number): boolean {

@@ -1,6 +1,6 @@
-import { readlink, realpath } from 'node:fs/promises';
 import { dirname, isAbsolute, sep } from 'node:path';
 
+import { disk } from './thread-pool.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /** Linux gives up after as many. */
@@ -15,11 +15,11 @@ export async function finalPath(named: string): Promise<string> {
   let path = named;
   for (let links = 0; links < MAX_LINKS; links += 1) {
     try {
-      return await realpath(path);
+      return await disk.realpath(path);
     } catch (error) {
       if (systemCode(error) !== 'ENOENT') throw error;
     }
-    const target = await readlink(path).catch(() => null);
+    const target = await disk.readlink(path).catch(() => null);
     if (target === null) return path;
     // Not normalised: the system must resolve `..` after a folder that is itself a link.
     path = isAbsolute(target) ? target : dirname(path) + sep + target;

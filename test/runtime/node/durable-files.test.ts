@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdtempDisposableSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { open } from 'node:fs/promises';
@@ -67,3 +68,25 @@ test(
     assert.equal(new Set(readFileSync(file, 'utf8').match(/key-\d/g)).size, 4);
   },
 );
+
+test('under --permission, which has no fsync, a synced write follows a rename', NEEDS_UNIX, () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'networkdb-files-'));
+  const path = join(folder.path, 'keys');
+  const program = `
+    import { constants, promises } from 'node:fs';
+    import { nodeFiles } from '${import.meta.resolve('../../../src/runtime/node/files.ts')}';
+    const { open, rename } = promises;
+    promises.rename = (...all) => rename(...all).then(() => console.log('renamed'));
+    promises.open = async (name, flags, mode) => {
+      const file = await open(name, flags, mode);
+      const write = file.write.bind(file);
+      if ((flags & constants.O_SYNC) === constants.O_SYNC)
+        file.write = (...all) => write(...all).then((it) => (console.log('synced', it.bytesWritten), it));
+      return file;
+    };
+    nodeFiles().write(process.argv[1], 'a new key', (error) => console.log(error ?? 'done'));`;
+  const rights = ['--permission', '--allow-fs-read=*', `--allow-fs-write=${folder.path}`];
+  const output = execFileSync(process.execPath, [...rights, '-e', program, path]);
+  assert.match(String(output), /renamed\nsynced 1\ndone\n$/);
+  assert.equal(readFileSync(path, 'utf8'), 'a new key');
+});

@@ -15,8 +15,8 @@ const LATE_TICKS = 3;
 
 /** What the backlog needs from the file. */
 export interface BacklogOwner {
-  /** Called every second while the file is behind. */
-  onLate(): void;
+  /** Called every second while changes wait. @param isLate - whether they have for seconds */
+  onWaiting(isLate: boolean): void;
   /** Whether a write that begins now saves all changes so far. */
   isComplete(): boolean;
   /** Rejects if a write that has just ended may not count, because the file has passed to another process. */
@@ -136,6 +136,6 @@ export class Backlog {
     const since = this.#writingSince ?? this.#waitingSince;
     this.#ticks += 1;
     this.#timer = since === null ? null : this.#clock.schedule(TICK_MS, () => this.#tick());
-    if (since !== null && this.#ticks - since >= LATE_TICKS) this.#owner.onLate();
+    if (since !== null) this.#owner.onWaiting(this.#ticks - since >= LATE_TICKS);
   }
 }

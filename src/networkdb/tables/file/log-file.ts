@@ -23,18 +23,21 @@ export class LogFile {
   bytes = 0;
   /** The name of the node that had the lock when it was last found busy, if the lock tells it. */
   holder: string | null = null;
-  /** While this is set, an append leaves the file open for the next, if the `FileStore` supports that. */
-  staysOpen = false;
+  /** While this is set, an append to an open file spares the call that tells its new time of change. */
+  isHurried = false;
+  /** Called when an append has failed. */
+  onFailedAppend: ((error: unknown) => void) | null = null;
   readonly #silence: Silence;
   readonly #files: FileStore;
   readonly #streams: FileStreams;
   readonly #lock: FileLock | undefined;
   /**
    * The file's size and time of change after our last read or write. It is null while we lack the lock, and after a
-   * write that failed. While the file is open, only the size is kept up to date.
+   * write that failed. After a hurried append, the time is unknown until the next look at the file.
    */
-  #lastState: FileState | null = null;
+  #lastState: { readonly bytes: number; readonly changedAt?: number } | null = null;
   #mayBeExposed: boolean;
+  /** The file stays open between appends, if the `FileStore` supports that. */
   #open: OpenLog | null = null;
 
   /** @param name - this node's name. The lock records it, so that other processes can tell who has the file */
@@ -49,49 +52,49 @@ export class LogFile {
     this.#lock = files.lock?.(path, name);
   }
 
-  get isOpen(): boolean {
-    return this.#open !== null;
+  /** Whether an edit that keeps the file's size would go unnoticed, until `wasReplaced` has been called. */
+  get lacksTime(): boolean {
+    return this.#lastState !== null && this.#lastState.changedAt === undefined;
   }
 
-  /** Takes or confirms the lock, and closes the file, so that the next append checks it anew. See {@link FileLock.acquire}. */
+  /** Takes or confirms the lock. See {@link FileLock.acquire}. */
   async acquire(): Promise<'kept' | 'taken' | 'busy'> {
     const lock = this.#lock;
-    await this.close();
     if (lock === undefined) return 'kept';
-    return this.#call((done) => {
+    const result = await this.#call<'kept' | 'taken' | 'busy'>((done) => {
       lock.acquire((outcome, holder) => {
         if (outcome !== 'kept') this.#lastState = null;
         this.holder = holder === undefined || holder === '' ? null : holder;
         done(outcome);
       });
     });
+    if (result !== 'kept') await this.#close();
+    return result;
   }
 
   /** Frees the lock. Never rejects. */
   async release(): Promise<void> {
     const lock = this.#lock;
-    await this.close();
+    await this.#close();
     if (lock !== undefined)
       await this.#call<null>((done) => lock.release(() => done(null))).catch(() => null);
   }
 
-  /** Closes the file, if an append has left it open. Never rejects, because all appends have been synced. */
-  async close(): Promise<void> {
-    const open = this.#open;
-    this.#open = null;
-    if (open === null) return;
-    const changedAt = await this.#silence.of(open.close()).catch(() => null);
-    const left = this.#lastState;
-    this.#lastState = left === null || changedAt === null ? null : { bytes: left.bytes, changedAt };
-  }
-
   /** Whether somebody else has changed or replaced the file since our last read or write. Never rejects. */
   async wasReplaced(): Promise<boolean> {
-    await this.close();
     const left = this.#lastState;
     if (left === null) return false;
-    const { bytes, changedAt } = (await this.#stat()) ?? left;
-    return bytes !== left.bytes || changedAt !== left.changedAt;
+    const found = (await this.#stat()) ?? left;
+    if (found.bytes !== left.bytes || found.changedAt !== (left.changedAt ?? found.changedAt))
+      return true;
+    // A lock that was lost meanwhile has cleared the state.
+    this.#lastState &&= found;
+    return false;
+  }
+
+  /** Whether the calls for the file wait long for a thread of Node's pool. */
+  async isPoolBusy(): Promise<boolean> {
+    return (await this.#streams.volume?.isPoolBusy()) ?? false;
   }
 
   /** The size now, including what a failed append has left. Never rejects. */
@@ -113,21 +116,28 @@ export class LogFile {
     const [before, bytes] = [this.#lastState, sizeOf(piece)];
     if (this.bytes + bytes > this.maxBytes) throw new FileFullError(this.path);
     this.#lastState = null;
-    await this.#silence.of(this.#append(piece));
+    await this.#silence.of(this.#append(piece)).catch((error: unknown) => {
+      this.onFailedAppend?.(error);
+      throw error;
+    });
     this.bytes += bytes;
     if (bytes === 0) this.#lastState = before;
-    else if (before !== null && this.isOpen && this.staysOpen)
-      this.#lastState = { ...before, bytes: before.bytes + bytes };
+    else if (before !== null && this.#open !== null && this.isHurried)
+      this.#lastState = { bytes: before.bytes + bytes };
     else await this.#noteState(before === null ? undefined : before.bytes + bytes);
   }
 
   /** Puts a new file in place once it is complete. If `pieces` throws, the old one stays. */
   async replace(pieces: AsyncIterable<TextPiece> | Iterable<TextPiece>): Promise<void> {
     const size = { bytes: 0 };
-    await this.close();
+    await this.#close();
     await this.writeCopy(this.path, measured(pieces, size));
     this.bytes = size.bytes;
-    await this.#noteState(size.bytes);
+    // The next flush need not wait for the open. If that fails, so will its own.
+    await Promise.all([
+      this.#noteState(size.bytes),
+      this.#silence.of(this.#opened()).catch(() => null),
+    ]);
   }
 
   async writeCopy(path: string, pieces: AsyncIterable<TextPiece>): Promise<void> {
@@ -150,7 +160,7 @@ export class LogFile {
     const { volume } = this.#streams;
     if (volume === undefined) return;
     this.#lastState = null;
-    await this.close();
+    await this.#close();
     await this.#silence.of(volume.edit(this.path, (file) => work(this.#watched(file))));
     await this.#noteState(undefined);
   }
@@ -185,16 +195,27 @@ export class LogFile {
 
   async #append(piece: TextPiece): Promise<void> {
     const byName = (): Promise<void> => this.#streams.append(this.path, piece, this.#mayBeExposed);
-    if (!this.staysOpen || this.#streams.open === undefined) return byName();
-    const open = (this.#open ??= await this.#streams.open(this.path, this.#mayBeExposed));
+    if (this.#streams.open === undefined) return byName();
+    const open = await this.#opened();
     let isSaved = false;
     try {
-      isSaved = await open.append(piece);
+      isSaved = (await open?.append(piece)) === true;
     } finally {
-      if (!isSaved) await this.close();
+      if (!isSaved) await this.#close();
     }
     // If the open file has been removed or replaced, the piece belongs in the one that has its name.
     if (!isSaved) await byName();
+  }
+
+  async #opened(): Promise<OpenLog | null> {
+    return (this.#open ??= (await this.#streams.open?.(this.path, this.#mayBeExposed)) ?? null);
+  }
+
+  /** Never rejects, because all appends have been synced. */
+  async #close(): Promise<void> {
+    const open = this.#open;
+    this.#open = null;
+    if (open !== null) await this.#silence.of(open.close()).catch(() => null);
   }
 
   #watched(file: EditedFile): EditedFile {

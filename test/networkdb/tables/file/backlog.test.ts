@@ -5,8 +5,8 @@ import { Backlog } from '../../../../src/networkdb/tables/file/backlog.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 
 function backlogOn(clock: VirtualClock): Backlog {
-  const onLate = (): void => assert.fail('reported as late');
-  return new Backlog(clock, { onLate, isComplete: () => true, confirm: () => undefined });
+  const onWaiting = (): void => assert.fail('reported as waiting');
+  return new Backlog(clock, { onWaiting, isComplete: () => true, confirm: () => undefined });
 }
 
 test('changes that another process saves are never reported as late', () => {

@@ -349,3 +349,23 @@ test('a file that cannot be read fails the start with the error of the system as
     { code: 'ERR_FILE', cause: { code: 'EIO' } },
   );
 });
+
+for (const next of ['save', 'close'] as const) {
+  test(`the hole that a failed append has left is gone after the next ${next}, by one rewrite`, async () => {
+    await withNode(async ({ world, db, disk, save }) => {
+      await save('a');
+      disk.canAppend = disk.canReplace = false;
+      await save('b');
+      // The disk has lost the write, but has made the file longer.
+      disk.set(PATH, `${disk.get(PATH) ?? ''}${'\0'.repeat(40)}`);
+      disk.canAppend = disk.canReplace = true;
+      const before = disk.replacements;
+      if (next === 'save') {
+        await world.sleep(6_000);
+        await save('b2');
+      } else await db.close();
+      assert.deepEqual([disk.get(PATH)?.includes('\0'), disk.replacements - before], [false, 1]);
+      assert.deepEqual(saved(disk).keys.slice(0, 2), ['a', 'b']);
+    });
+  });
+}
