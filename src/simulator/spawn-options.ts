@@ -15,6 +15,8 @@ export interface SpawnOptions {
   readonly name?: string;
   /** Address of its host. Default `10.0.0.1` and so on. */
   readonly host?: string;
+  /** Nodes with the same text say that they are on one machine, as containers do. By default, each address is a machine. */
+  readonly machine?: string;
   /** Overrides the world's `config`. The world itself sets `nodeName`, `bindAddress` and `runtime`. */
   readonly config?: NetworkDBOptions;
   /**
@@ -47,15 +49,22 @@ export interface StartOptions {
 }
 
 export const START_FIELDS: readonly string[] = ['host', 'files', 'dateOffsetMs'];
-export const SPAWN_MANY_FIELDS: readonly string[] = ['config', 'join', 'files', 'dateOffsetMs'];
+export const SPAWN_MANY_FIELDS: readonly string[] = [
+  'machine',
+  'config',
+  'join',
+  'files',
+  'dateOffsetMs',
+];
 export const SPAWN_FIELDS: readonly string[] = ['name', 'host', ...SPAWN_MANY_FIELDS];
 
 /** @throws StateError with `ERR_ARGUMENT_INVALID`; {@link checkNodeConfig} checks the fields of `config` */
 export function checkSpawn(what: string, options: SpawnOptions, known: readonly string[]): void {
   checkOptions(what, options, known);
-  const { name, host, config, join, files, dateOffsetMs } = options;
+  const { name, host, machine, config, join, files, dateOffsetMs } = options;
   if (dateOffsetMs !== undefined) checkDateOffset('dateOffsetMs', dateOffsetMs);
   if (name !== undefined) checkText('name', name);
+  if (machine !== undefined) checkText('machine', machine);
   if (host !== undefined) hostGiven('host', host);
   if (config !== undefined) {
     checkArgument(typeof config === 'object', 'config', config, 'an object');

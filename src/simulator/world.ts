@@ -155,7 +155,12 @@ export class World {
   async spawn(options: SpawnOptions = {}): Promise<SimNode> {
     this.#assertOpen();
     checkSpawn('spawn', options, SPAWN_FIELDS);
-    const config = { ...this.#config, ...options.config };
+    const { machine } = options;
+    const config = {
+      ...this.#config,
+      ...options.config,
+      ...(machine !== undefined && { machine }),
+    };
     checkNodeConfig(config);
     if (options.name !== undefined) this.#checkNameIsFree(options.name);
     const parts = this.#parts(options.name, options);

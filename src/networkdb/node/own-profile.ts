@@ -4,7 +4,7 @@ import type { Transport } from '../../runtime/index.ts';
 
 /** What a node says about itself that never changes. */
 interface Constants {
-  /** The bits that say which protocol features the node supports. */
+  /** The bits that say which protocol features the node supports, and which machine it is on. */
   readonly features: number;
   /** The Go NetworkDB level to announce, or null if no Go node reads it. */
   readonly goLevel: number | null;

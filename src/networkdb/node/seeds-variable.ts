@@ -4,7 +4,7 @@ import { SEEDS_VARIABLE } from '../../memberlist/index.ts';
 import { rule, Validator } from '../../runtime/index.ts';
 import { bareVariable, nodeEnvironment } from '../../runtime/node/index.ts';
 import type { NetworkDBOptions, SilentSeeds } from '../config.ts';
-import { isNameOrAll, silentSeedsRule } from '../config.ts';
+import { hostnameRule, isNameOrAll, silentSeedsRule } from '../config.ts';
 
 /**
  * Returns the seeds in the environment variable `NETWORKDB_SEEDS`, or null if it is not set.
@@ -19,21 +19,21 @@ export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promis
 }
 
 /**
- * Fills in the options `silentSeeds` and `existingNetworks` from their variables.
+ * Fills in the options `silentSeeds`, `existingNetworks` and `machine` from their variables.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
-export function withReadinessVariables<Options extends NetworkDBOptions>(
-  options: Options,
-): Options {
+export function withOptionVariables<Options extends NetworkDBOptions>(options: Options): Options {
   const validator = new Validator();
   const silentSeeds = options.silentSeeds === undefined ? readSilentSeeds(validator) : null;
   const existingNetworks =
     options.existingNetworks === undefined ? readExistingNetworks(validator) : null;
+  const machine = options.machine === undefined ? readMachine(validator) : null;
   validator.throwIfAny();
-  if (silentSeeds === null && existingNetworks === null) return options;
+  if (silentSeeds === null && existingNetworks === null && machine === null) return options;
   return {
     ...options,
+    ...(machine && { machine }),
     ...(silentSeeds && { silentSeeds }),
     ...(existingNetworks && { existingNetworks }),
   };
@@ -42,6 +42,10 @@ export function withReadinessVariables<Options extends NetworkDBOptions>(
 function readSilentSeeds(validator: Validator): SilentSeeds | null {
   const text = bareVariable(SILENT_SEEDS_VARIABLE)?.toLowerCase();
   return silentSeedsRule(text, SILENT_SEEDS_VARIABLE, validator);
+}
+
+function readMachine(validator: Validator): string | null {
+  return hostnameRule(bareVariable(MACHINE_VARIABLE) ?? undefined, MACHINE_VARIABLE, validator);
 }
 
 /** A list in another syntax, or `true`, is refused. It would name a network that nobody joins, and so protect nothing. */
@@ -62,7 +66,7 @@ function readExistingNetworks(validator: Validator): readonly string[] | null {
  */
 export function withVariables(options: NetworkDBOptions): NetworkDBOptions {
   const isReal = rule.isGroup(options) && !hasPorts((options as NetworkDBOptions).runtime);
-  return isReal ? withReadinessVariables(options) : options;
+  return isReal ? withOptionVariables(options) : options;
 }
 
 /**
@@ -77,3 +81,4 @@ function hasPorts(runtime: RuntimeOptions | null | undefined): boolean {
 
 const SILENT_SEEDS_VARIABLE = 'NETWORKDB_SILENT_SEEDS';
 const EXISTING_NETWORKS_VARIABLE = 'NETWORKDB_EXISTING_NETWORKS';
+const MACHINE_VARIABLE = 'NETWORKDB_MACHINE';

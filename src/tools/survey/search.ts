@@ -1,6 +1,7 @@
 import type { ListedNode, MemberQueries } from '../../cluster/index.ts';
 import { parseJoinTarget } from '../../cluster/index.ts';
 import { isClosedPort, isRejection } from '../../memberlist/index.ts';
+import { machineOf } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, GossipError, namesChecksum, sameAddress } from '../../runtime/index.ts';
 import { collect, groupBy, mapSome } from './asking.ts';
@@ -223,6 +224,7 @@ class Search {
       address,
       state,
       hostname: hostname || null,
+      machine: machineOf(node.metadata),
       tags,
       isDraining,
       canAnswer: canAnswer(node),

@@ -16,6 +16,8 @@ export interface Surveyed {
   /** The state according to the first seed or, if that does not list it, to another member. In a split, to its own group. */
   readonly state: ListedNode['state'];
   readonly hostname: string | null;
+  /** The id of its machine; null if it announces none. Members at one address are on one machine too. */
+  readonly machine: string | null;
   readonly tags: Readonly<Record<string, string>>;
   readonly isDraining: boolean;
   /** Round trip of a packet from here in milliseconds; null when none was answered. */

@@ -39,6 +39,22 @@ slow('one stall of 700 ms is a note, and one of 2.5 s is a problem', async () =>
   await shop.close();
 });
 
+test('status and members say which members share a machine', async () => {
+  const shop = await Shop.of(1);
+  for (const machine of ['a', 'b', 'a']) await shop.add({ machine });
+  const { output, told } = await shop.run(['status']);
+  assert.doesNotMatch(output, /machine/);
+  const [, shared] = /^machines: 10\.1\.0\.1 \(d1\), (\w{6}) \(d2, d4\), \w{6} \(d3\)$/m.exec(
+    told.join('\n'),
+  )!;
+  const { machines } = JSON.parse((await shop.run(['status', '--json'])).output) as {
+    machines: unknown[];
+  };
+  assert.deepEqual(machines[1], { machine: shared, members: ['d2', 'd4'] });
+  assert.match((await shop.run(['members'])).output, new RegExp(`^d4 .* ${shared}\\b`, 'm'));
+  await shop.close();
+});
+
 for (const leavesAfterMs of [0, 500]) {
   slow(
     `a rollout is OK if DNS lists a stopped member, and the last old one leaves after ${leavesAfterMs} ms`,

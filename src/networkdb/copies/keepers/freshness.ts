@@ -3,6 +3,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
+import { countMachines } from '../../replica/peers/machines.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Replication } from '../../replication/index.ts';
@@ -182,8 +183,7 @@ export class Freshness {
   }
 
   #hasLostOneHost(network: string): boolean {
-    const holders = this.#parts.state.replica.failureReports.holders(network);
-    return new Set(holders.map(({ address }) => address.host)).size === 1;
+    return countMachines(this.#parts.state.replica.failureReports.holders(network)) === 1;
   }
 
   #hasWitnessedHolder(network: string): boolean {

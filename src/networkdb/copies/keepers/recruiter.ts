@@ -5,6 +5,7 @@ import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
+import { APART, apart, furthest } from '../../replica/peers/machines.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { LastResort } from '../hand-over/hand-over.ts';
@@ -18,10 +19,11 @@ import { costOf } from './room.ts';
 import { hasRecentDeletes } from './wipes.ts';
 
 /*
- * A holder that is alone asks another member to become a keeper. Holders on one host count as one, if the cluster has
- * another host, and those that flushes pass over (`flush/keeper-waits.ts`) count as none.
+ * A holder asks another member to become a keeper if that one is further from it than all holders: on another machine,
+ * or failing that at another address, or in another process. Holders that flushes pass over (`flush/keeper-waits.ts`)
+ * count as none.
  *
- * It prefers a member on another host, then one that has not refused or failed lately, then one with a tables file, and
+ * It prefers the furthest member, then one that has not refused or failed lately, then one with a tables file, and
  * then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the cluster.
  * A network's first keeper is no newcomer, which may be a job. A later one may be, or a deploy would move all copies
  * to the members that it stops next.
@@ -123,7 +125,9 @@ export class Recruiter {
   isSettled(network: string): boolean {
     const search = this.#searches.get(network);
     const isOpen = search !== undefined && (search.asking !== null || search.scarceSince !== null);
-    return !isOpen && this.#missingLockHolder(network) === undefined && this.#hasTwoHosts(network);
+    return (
+      !isOpen && this.#missingLockHolder(network) === undefined && this.#hasTwoMachines(network)
+    );
   }
 
   isAsking(network: string): boolean {
@@ -167,7 +171,7 @@ export class Recruiter {
     const lockHolder = this.#missingLockHolder(network);
     const isWanted = this.#isWanted(own);
     const isShort =
-      isWanted && options.copies > 1 && (need !== undefined || !this.#hasTwoHosts(network));
+      isWanted && options.copies > 1 && (need !== undefined || !this.#hasTwoMachines(network));
     if (!isShort && known !== undefined)
       Object.assign(known, { scarceSince: null, refusal: 'none' });
     if (!isShort && !(isWanted && lockHolder !== undefined)) return;
@@ -196,13 +200,13 @@ export class Recruiter {
 
   /** Call this when a flush has resolved on one host. It warns if the cluster has another that should have the writes. */
   warnOfOneCopy(own: OwnAttachment, holders: readonly string[]): void {
-    const { attachments, localName, options, replica, warn } = this.#parts.state;
+    const { attachments, localName, nodes, options, replica, warn } = this.#parts.state;
     const { network } = own;
     if (options.copies === 1 || !this.#isWanted(own)) return;
     // A member that has ended, or ran on this host, may only be restarting.
     const isMissed = ({ address, hasEnded, name }: FailedHolder): boolean =>
       attachments.peer(name, network)?.keeps !== undefined ||
-      (!hasEnded && address.host !== this.#hostOf(localName));
+      (!hasEnded && address.host !== nodes.get(localName)?.address.host);
     const failed = replica.failureReports.holders(network).filter(isMissed);
     const others = this.#helpful(network, [
       ...this.#passedOver(network),
@@ -289,11 +293,12 @@ export class Recruiter {
       : this.#helpful(network, bystanders);
   }
 
-  /** Those whose copy would help. One on this host does only if no other process has a copy. */
+  /** Those on another machine, which a flush may need beside a holder that it skips, or further away than every copy. */
   #helpful(network: string, members: readonly string[]): string[] {
-    const host = this.#hostOf(this.#parts.state.localName);
-    const isAlone = this.#copies(network).length === 0;
-    return members.filter((it) => isAlone || this.#hostOf(it) !== host);
+    const { state } = this.#parts;
+    const heard = this.#copies(network).filter((it) => !isSuspectedHere(state.membership, it));
+    const reach = Math.min(furthest(state, heard), APART.address);
+    return members.filter((it) => apart(state, state.localName, it) > reach);
   }
 
   /** The process that saves this node's tables file, if it lacks the network. */
@@ -395,7 +400,8 @@ export class Recruiter {
     const rankOf = (member: string): number =>
       [
         isDraining(state, member),
-        this.#hostOf(member) === this.#hostOf(localName),
+        apart(state, localName, member) < APART.machine,
+        apart(state, localName, member) < APART.address,
         this.#isDoubted(member),
         !this.#hasFile(member),
         newcomers?.has(member) === true,
@@ -428,14 +434,13 @@ export class Recruiter {
     );
   }
 
-  #hasTwoHosts(network: string): boolean {
+  #hasTwoMachines(network: string): boolean {
     const { keeperWaits, state } = this.#parts;
-    const host = this.#hostOf(state.localName);
     return state.attachments
       .holders(network)
       .some(
         (it) =>
-          this.#hostOf(it) !== host &&
+          apart(state, state.localName, it) === APART.machine &&
           isCurrent(state, it) &&
           !keeperWaits.isPassedOver(network, it),
       );
@@ -444,9 +449,5 @@ export class Recruiter {
   #hasFile(member: string): boolean {
     const metadata = this.#parts.state.nodes.get(member)?.metadata;
     return metadata !== undefined && announcesFile(metadata);
-  }
-
-  #hostOf(member: string): string | undefined {
-    return this.#parts.state.nodes.get(member)?.address.host;
   }
 }

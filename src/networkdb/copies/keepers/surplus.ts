@@ -4,6 +4,7 @@ import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
+import { apart } from '../../replica/peers/machines.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Confirmation, Replication } from '../../replication/index.ts';
@@ -119,7 +120,7 @@ export class Surplus {
   /** The holders that must confirm before this keeper goes. Empty if it stays. */
   #heirs(own: OwnAttachment, { seenAt }: Keeper, isUnfit: boolean): string[] {
     const { state } = this.#parts;
-    const { attachments, clock, localName, nodes, replica } = state;
+    const { attachments, clock, localName, replica } = state;
     const { network, origin } = own;
     const needed = this.#needed(own, isUnfit);
     const isAsked = origin?.kind === 'asked';
@@ -150,10 +151,7 @@ export class Surplus {
     if (first === undefined || (hasFile && isWhole && !saves(first) && !(isAsked && isUnfit)))
       return [];
     if (needed === 1) return [first];
-    const hostOf = (name: string): string | undefined => nodes.get(name)?.address.host;
-    const second =
-      rest.find((it) => hostOf(it) !== hostOf(first)) ??
-      (hostOf(first) === hostOf(localName) ? rest[0] : undefined);
+    const second = rest.find((it) => apart(state, first, it) >= apart(state, first, localName));
     return second === undefined ? [] : [first, second];
   }
 

@@ -1,6 +1,8 @@
 import type { Uses } from '../../replica/context.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
+import type { Place } from '../../replica/peers/machines.ts';
+import { countMachines } from '../../replica/peers/machines.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders, otherMembers } from '../../replica/peers/sharing.ts';
 
@@ -18,7 +20,7 @@ const TOGETHER_MS = 10_000;
 /** The silent members that leave this side without a majority. */
 interface OtherSide {
   /** By member. */
-  readonly hosts: ReadonlyMap<string, string | undefined>;
+  readonly hosts: ReadonlyMap<string, Place | undefined>;
   /** How many members have outlived them. */
   readonly witnesses: number;
 }
@@ -36,9 +38,9 @@ export function otherSide({ membership, nodes, replica }: Context): OtherSide {
   if (falling.length >= standing) for (const name of falling) seen.set(name, standing);
   const told = replica.failureReports.inherited();
   return {
-    hosts: new Map([
-      ...seen.keys().map((name) => [name, nodes.get(name)?.address.host] as const),
-      ...told.map(({ address, name }) => [name, address.host] as const),
+    hosts: new Map<string, Place | undefined>([
+      ...seen.keys().map((name) => [name, nodes.get(name)] as const),
+      ...told.map((it) => [it.name, it] as const),
     ]),
     witnesses: Math.max(0, ...seen.values(), ...told.map((it) => it.witnesses)),
   };
@@ -72,14 +74,13 @@ export function hasReadyMember(state: Context, network: string): boolean {
   return otherMembers(state, network).some((it) => state.attachments.isReady(network, it));
 }
 
-/** Whether the other side has more members and more hosts. One machine with many workers is no larger side. */
+/** Whether the other side has more members and more machines. One machine with many workers or pods is no larger side. */
 export function isSmallerSide(state: Context): boolean {
   const { hosts, witnesses } = otherSide(state);
   const here = state.nodes.names('active').filter((it) => !hosts.has(it));
-  const ownHosts = new Set(here.map((it) => state.nodes.get(it)?.address.host));
-  return (
-    hosts.size > witnesses && new Set(hosts.values()).size > Math.min(witnesses, ownHosts.size)
-  );
+  const machinesHere = countMachines(here.flatMap((it) => state.nodes.get(it) ?? []));
+  const machinesThere = countMachines(hosts.values().filter((it) => it !== undefined));
+  return hosts.size > witnesses && machinesThere > Math.min(witnesses, machinesHere);
 }
 
 export const CUT_OFF_KEEPER =

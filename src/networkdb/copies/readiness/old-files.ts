@@ -1,6 +1,7 @@
 import type { SavedCopy } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { Attachment, OwnAttachment } from '../../replica/peers/attachments.ts';
+import { APART, apart } from '../../replica/peers/machines.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { startOfClocks } from '../../store/clocks.ts';
 import type { OwnerGroup } from '../../store/entry.ts';
@@ -110,9 +111,9 @@ export class OldFiles {
     this.#met = undefined;
   }
 
-  /** One for each file. Processes that say that they share a file have that of another process on their host. */
+  /** One for each file. Processes that say that they share a file have that of another process on their machine. */
   #marks(): SavedCopy[] {
-    const { attachments, localName, nodes, replica } = this.#state;
+    const { attachments, localName, replica } = this.#state;
     const { network, savedCopy } = this.#own;
     const keepers = Array.from(attachments.handingOver(network), ([name]) => name);
     const markOf = (name: string, peer: Attachment | undefined): SavedCopy | undefined => {
@@ -129,11 +130,12 @@ export class OldFiles {
       const peer = attachments.peer(name, network);
       const mark = markOf(name, peer);
       const isShared = (name === localName ? replica.file : peer?.file) === 'shared' && mark !== 0;
-      return mark === undefined ? [] : { mark, isShared, host: nodes.get(name)?.address.host };
+      return mark === undefined ? [] : { mark, isShared, name };
     });
-    const hosts = new Set(files.flatMap(({ host, isShared }) => (isShared ? [] : [host])));
-    return files
-      .filter(({ host, isShared }) => !isShared || (!hosts.has(host) && hosts.add(host)))
-      .map(({ mark }) => mark);
+    const counted = files.filter(({ isShared }) => !isShared);
+    for (const file of files)
+      if (counted.every(({ name }) => apart(this.#state, name, file.name) === APART.machine))
+        counted.push(file);
+    return counted.map(({ mark }) => mark);
   }
 }

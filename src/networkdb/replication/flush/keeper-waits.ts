@@ -2,6 +2,7 @@ import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
 import { distanceMs } from '../../replica/peers/distance.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
+import { APART, apart, furthest } from '../../replica/peers/machines.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import type { KeeperHooks, Need } from '../keeper-hooks.ts';
@@ -126,7 +127,7 @@ export class KeeperWaits {
 
   /** Call this when a flush begins. */
   begin({ isSkipped, network, tables }: KeeperTask): KeeperWait {
-    const { attachments, localName, nodes, store } = this.#state;
+    const { attachments, localName, store } = this.#state;
     const { keepers, router } = this.#parts;
     const lastingUpTo = router.numbers.latestLasting(network);
     if (lastingUpTo === 0) return WITHOUT_KEEPERS;
@@ -136,23 +137,22 @@ export class KeeperWaits {
     const isFlushed =
       lastingUpTo <= known.flushedUpTo && lastingUpTo < router.numbers.latest(network);
     if (tables === undefined ? isFlushed : !tables.some(isLasting)) return WITHOUT_KEEPERS;
-    const isElsewhere = (it: string): boolean =>
-      nodes.get(it)?.address.host !== nodes.get(localName)?.address.host;
     let isSlow = false;
     let awaited: readonly string[] = [];
     const holdsUp: KeeperWait['holdsUp'] = (outcomes, holders, lacksFile) => {
-      const hasSecond = holders.some(isElsewhere);
-      const need: Need | null = lacksFile ? 'file' : hasSecond ? null : 'host';
+      const reach = Math.max(APART.process, furthest(this.#state, holders));
+      const need: Need | null = lacksFile ? 'file' : reach === APART.machine ? null : 'host';
+      const isFurther = (it: string): boolean => apart(this.#state, localName, it) > reach;
       const isAwaited = (it: string): boolean => {
         if (this.isPassedOver(network, it)) return false;
         if (attachments.isKeeper(network, it)) {
-          if (need !== null) return !holders.includes(it);
+          if (lacksFile || reach === APART.process || isFurther(it)) return !holders.includes(it);
           const isLate = known.byHolder.get(it)?.stage === 'late';
           return !isLate && !outcomes.has(it) && !this.lacksCopy(network, it);
         }
         // A majority, or a number of members, can be complete on one host.
         const isAble = isCurrent(this.#state, it) && attachments.isReady(network, it);
-        return !hasSecond && isElsewhere(it) && isAble && !outcomes.has(it) && !isSkipped(it);
+        return isFurther(it) && isAble && !outcomes.has(it) && !isSkipped(it);
       };
       const hasKeepers = attachments.holderCount(network) > attachments.memberCount(network);
       awaited =
@@ -162,7 +162,7 @@ export class KeeperWaits {
     };
     const resolved = (holders: readonly string[]): void => {
       if (tables === undefined) known.flushedUpTo = Math.max(known.flushedUpTo, lastingUpTo);
-      if (!holders.some(isElsewhere)) keepers.warnOfOneCopy(network, holders);
+      if (furthest(this.#state, holders) < APART.machine) keepers.warnOfOneCopy(network, holders);
     };
     return {
       involvesKeepers: true,

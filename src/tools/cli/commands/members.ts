@@ -35,7 +35,7 @@ export const members: Command = {
 /** One output row. Fields that only networkdb members report are null for other members. */
 interface Row extends Pick<
   Surveyed,
-  'name' | 'state' | 'hostname' | 'tags' | 'isDraining' | 'failedAgoMs' | 'isReplaced'
+  'name' | 'state' | 'hostname' | 'machine' | 'tags' | 'isDraining' | 'failedAgoMs' | 'isReplaced'
 > {
   readonly address: string;
   /** `joining` if it is so on any network; null if it is not running. */
@@ -66,7 +66,7 @@ function describe(survey: Survey): readonly Row[] {
   }
   return survey.members.map((member) => {
     const { name, address, state, roundTripMs, status } = member;
-    const { hostname, tags, isDraining, failedAgoMs, isReplaced } = member;
+    const { hostname, machine, tags, isDraining, failedAgoMs, isReplaced } = member;
     const lacks = status?.networks.map(
       ({ network, entries }) => (most.get(network) ?? 0) - entries,
     );
@@ -88,6 +88,7 @@ function describe(survey: Survey): readonly Row[] {
       upMs: status?.uptimeMs ?? null,
       group: groups.get(name) ?? null,
       hostname,
+      machine,
       tags,
       isDraining,
       failedAgoMs,
@@ -152,6 +153,7 @@ const NETWORKS: Column<Row> = {
 const EXTRAS: readonly Column<Row>[] = [
   { title: 'NOTE', cell: remarkOf },
   { title: 'HOST', cell: ({ hostname }) => hostname },
+  { title: 'MACHINE', cell: ({ machine }) => machine },
   {
     title: 'TAGS',
     cell: ({ tags }) =>

@@ -99,6 +99,7 @@ test('a member asks only a few joining members for their tables, but always a re
 const HOLDER = {
   name: 'holder',
   address: { host: '10.0.0.1', port: 7946 },
+  machine: 0,
   saves: false,
   hasEnded: false,
   notRelease2: true,

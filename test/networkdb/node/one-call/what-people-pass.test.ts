@@ -9,7 +9,7 @@ import type {
 } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../../../src/memberlist/config/environment.ts';
-import { withReadinessVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
+import { withOptionVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
 
 const CLUSTER_KEYS = 'ab'.repeat(32);
 
@@ -17,7 +17,7 @@ function plan(variables: NodeJS.ProcessEnv, options: ClusterOptions = {}): Clust
   const { env } = process;
   process.env = variables;
   try {
-    return planCluster(withReadinessVariables(options), readClusterEnvironment());
+    return planCluster(withOptionVariables(options), readClusterEnvironment());
   } finally {
     process.env = env;
   }
@@ -34,6 +34,17 @@ test('variables may have the quotes and comments of an env file', () => {
     [options.encryption?.keys, options.bindPorts, options.silentSeeds, literalValues],
     [[CLUSTER_KEYS], { from: 8000, to: 8031 }, 'ignore', []],
   );
+});
+
+test('NETWORKDB_MACHINE names the machine unless the option does, and its error names the variable', () => {
+  const variables = { NETWORKDB_MACHINE: '"node-7"\r' };
+  assert.equal(plan(variables).options.machine, 'node-7');
+  assert.equal(plan(variables, { machine: 'own' }).options.machine, 'own');
+  assert.equal(plan({ NETWORKDB_MACHINE: '' }).options.machine, undefined);
+  assert.throws(() => plan({ NETWORKDB_MACHINE: 'm'.repeat(129) }), {
+    code: 'ERR_CONFIG_INVALID',
+    message: /NETWORKDB_MACHINE/,
+  });
 });
 
 test('a label or path keeps its quotes and comment, with a warning unless an option replaces it', () => {

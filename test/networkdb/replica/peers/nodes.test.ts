@@ -13,6 +13,7 @@ function record(name: string, host: string, state: NodeState = 'active'): NodeRe
     address,
     metadata,
     features: null,
+    machine: 0,
     startId,
     state,
     isMember,
