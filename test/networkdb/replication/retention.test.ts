@@ -81,7 +81,7 @@ test('a network that the local node left is reaped completely', () => {
     hasFetched: true,
     hasMetPeers: false,
     joinTime: 1,
-    readyAt: null,
+    copy: { name: 'joining', worth: 'none', mark: undefined, origin: {} } as const,
   };
   state.attachments.setOwn({ ...attachment, expiresAt: state.countdown.after(1_825_000) });
   const address = { keyspace: asKeyspace('n'), table: 't', key: 'k' };

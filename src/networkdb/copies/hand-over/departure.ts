@@ -1,6 +1,7 @@
 import type { WriteAck } from '../../../codec/index.ts';
 import { equalBytes } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isLatest, isWhole } from '../../replica/copy-state.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isLasting, keyspacesFor } from '../../store/keyspaces.ts';
 import { inTurn } from '../../replication/index.ts';
@@ -51,8 +52,8 @@ export abstract class Departure implements Offer {
     this.search = new RecipientSearch(state, this);
     this.ended = new Promise((resolve) => (this.#resolve = resolve));
     const own = state.attachments.held(network);
-    this.isWhole = own?.hasCopy === true;
-    this.isOld = own?.isCopyOutdated === true;
+    this.isWhole = isWhole(own?.copy);
+    this.isOld = own !== undefined && !isLatest(own.copy);
     this.informed = new Set(
       own ? this.members().filter((it) => isInformed(state, router, network, it)) : [],
     );

@@ -2,6 +2,7 @@ import type { Keyspace } from '../../../codec/index.ts';
 import type { Waiter } from '../../../runtime/index.ts';
 import { TimeoutError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isLatest, isWhole } from '../../replica/copy-state.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { BulkSync, Confirmation, Confirmations, Router } from '../../replication/index.ts';
@@ -125,10 +126,10 @@ export async function handOver(
   let isOver = false;
   const finish = (): void => {
     isOver = true;
-    const { hasCopy = false, isCopyOutdated = false } = attachments.own(network) ?? {};
-    const told = (hasCopy ? candidates() : [])
+    const copy = attachments.copyOf(network);
+    const told = (isWhole(copy) ? candidates() : [])
       .filter((it) => confirmation.outcomes.has(it))
-      .map((it) => sayComplete(state, outboxes.of(network, it), isCopyOutdated));
+      .map((it) => sayComplete(state, outboxes.of(network, it), !isLatest(copy)));
     wasHeld = isHeld();
     confirmation.stop();
     void Promise.all(told).then(() => waiter.resolve(undefined));

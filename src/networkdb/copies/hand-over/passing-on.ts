@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { isLatest, isWhole } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -19,7 +20,7 @@ const FETCH_MS = 1_000;
 /** Sends two holders what they lack, when a member has become a keeper. It may end before a repair would do that. */
 export function passOnLastWrites(
   { bulkSync, confirmations, router, state }: Parts,
-  { hasCopy, isCopyOutdated = false, network }: OwnAttachment,
+  { copy, network }: OwnAttachment,
 ): void {
   const { attachments, clock, life } = state;
   const isReady = (holder: string): boolean => attachments.isReady(network, holder);
@@ -46,8 +47,8 @@ export function passOnLastWrites(
       )
         return;
       passing.stop();
-      if (joiner !== undefined && hasCopy === true)
-        void sayComplete(state, router.outboxes.of(network, joiner), isCopyOutdated);
+      if (joiner !== undefined && isWhole(copy))
+        void sayComplete(state, router.outboxes.of(network, joiner), !isLatest(copy));
     },
     onLeft: () => undefined,
   });

@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { hasEntryBefore, oldestDate, OldFiles } from '../readiness/old-files.ts';
@@ -32,12 +33,12 @@ export class EmptyStarts {
 
   /** Call this when a live lasting entry has been stored. */
   stored(own: OwnAttachment): void {
-    if (own.readyAt !== null && this.#besideFile.has(own)) this.#agenda.soon(own.network);
+    if (isReady(own.copy) && this.#besideFile.has(own)) this.#agenda.soon(own.network);
   }
 
   /** Whether a ready copy has entries that are older than it has said. */
-  isOvertaken({ network, oldestAt = 0, readyAt }: OwnAttachment): boolean {
-    return readyAt !== null && oldestDate(this.#state, network) < oldestAt;
+  isOvertaken({ copy, network, oldestAt = 0 }: OwnAttachment): boolean {
+    return isReady(copy) && oldestDate(this.#state, network) < oldestAt;
   }
 
   /** @returns `doubt` if the copy must no longer be ready, and `news` if its attachment has changed */
@@ -51,7 +52,9 @@ export class EmptyStarts {
     // A file's tombstones may arrive before its live entries.
     if (this.#besideFile.has(own) && !hasEntryBefore(this.#state, network, own.oldestAt))
       return null;
-    const files = new OldFiles(this.#state, { ...own, hasBeenReady: undefined });
+    // The files are judged as a join would judge them.
+    const copy = { name: 'joining', worth: 'current', mark: undefined, origin: {} } as const;
+    const files = new OldFiles(this.#state, { ...own, copy });
     files.noteHolders();
     const isVouchedFor = others().some(
       (it) => attachments.isReady(network, it) && files.trusts(it),
@@ -59,8 +62,6 @@ export class EmptyStarts {
     const isOld = files.oldness !== undefined && hasEntryBefore(this.#state, network, own.oldestAt);
     own.oldestAt = oldestDate(this.#state, network);
     if (!isOld || isVouchedFor) return 'news';
-    own.hasBeenReady = undefined;
-    own.savedCopy = 'old';
     replica.fileMarks.setDoubt(network, 'old');
     return 'doubt';
   }

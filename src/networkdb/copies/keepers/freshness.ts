@@ -1,5 +1,6 @@
-import type { KeeperState } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import type { CopyChange } from '../../replica/copy-state.ts';
+import { isReady, keeperOrigin, wasReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
@@ -15,11 +16,9 @@ import type { Agenda } from './agenda.ts';
 /*
  * Decides what a keeper's copy is worth. Only a live one makes a joiner ready, and ends its wait for silent holders.
  *
- *   fetching ── an old keeper's copy ──▶ old ◀── a start from a file, a stall, or being counted as failed
- *      │                                  │ a live holder's copy; or that of every holder, while none is silent
- *      └──── a live holder's copy ─────▶ live ◀──────────────────────────┐ another holder is live
- *                                         └── a holder fails, and leaves ───▶ unwitnessed
- *                                             this side without a majority
+ * It is old after a start from a file, a stall, or being counted as failed. It becomes live with a live holder's copy,
+ * or with that of every holder while none is silent. It is unwitnessed from when a holder fails, and leaves this side
+ * without a majority, until another holder is live. `replica/copy-state.ts` has the states.
  *
  * A member that flushes during a short stall gets a stand-in. So a keeper that has then lost only one host is unwitnessed too.
  * A keeper without room for a write is `fetching` again, and goes. A keeper compares by a bulk sync, like a member. One request carries many networks.
@@ -83,12 +82,13 @@ export class Freshness {
   }
 
   review(own: OwnAttachment): void {
-    const { network, keeps } = own;
-    if (own.readyAt !== null) {
+    const { network } = own;
+    const keeps = own.copy.name;
+    if (isReady(own.copy)) {
       const [beyond] = holdersBeyond(this.#parts.state, network);
       if (beyond !== undefined && keeps === 'live') this.#doubt(own, beyond);
       if (beyond === undefined && keeps === 'unwitnessed' && this.#hasWitnessedHolder(network))
-        this.#set(own, 'live');
+        this.#change(own, { name: 'witnessed', isWitnessed: true });
       return;
     }
     const attempt = this.#attemptOf(own);
@@ -100,9 +100,10 @@ export class Freshness {
     if (source !== undefined) {
       attempt.isSyncing = true;
       this.#queues.getOrInsert(source, { waiting: [], isRunning: false }).waiting.push(own);
-    } else if (keeps === 'old' && this.#isNobodySilent(own, attempt)) this.#set(own, 'live');
+    } else if (keeps === 'old' && this.#isNobodySilent(own, attempt))
+      this.#change(own, { name: 'ready', at: now });
     else if (keeps === 'old' && attempt.hasOnlyStalled && this.#hasLostOneHost(network))
-      this.#set(own, 'unwitnessed');
+      this.#change(own, { name: 'ready', at: now, as: 'unwitnessed' });
     else
       this.#agenda.after(
         network,
@@ -116,30 +117,31 @@ export class Freshness {
   }
 
   /** Call this when this node may have missed writes. */
-  wasAway(own: OwnAttachment, how: 'stalled' | 'failed'): void {
-    const wasLive = own.readyAt !== null || this.#attempts.get(own)?.hasOnlyStalled === true;
+  wasAway(own: OwnAttachment, how: 'stalled' | 'failed' | 'doubted'): void {
+    const wasLive = isReady(own.copy) || this.#attempts.get(own)?.hasOnlyStalled === true;
     this.#attempts.delete(own);
     this.#attemptOf(own).hasOnlyStalled = wasLive && how === 'stalled';
-    if (own.readyAt !== null) this.#set(own, 'old');
+    this.#change(own, { name: how === 'doubted' ? how : 'away' });
     this.#agenda.soon(own.network);
   }
 
   /** Call this when this keeper had no room for a write. */
   lacksWrites(own: OwnAttachment): void {
-    this.#set(own, 'fetching');
+    this.#change(own, { name: 'refused' });
   }
 
   /** Call this when a stopping holder has confirmed that this keeper has its whole copy. */
   gotCopy(own: OwnAttachment, isOld: boolean): void {
-    if (own.readyAt === null && own.hasRefusedWrites !== true)
-      this.#set(own, isOld ? 'old' : 'live');
+    if (own.hasRefusedWrites !== true)
+      this.#change(own, { name: 'copied', isOld, at: this.#parts.state.clock.now() });
   }
 
   /** Call this when another holder has failed. This node may be a live keeper, or have been one before its join. */
   holderFailed(own: OwnAttachment, holder: string): void {
     const { state } = this.#parts;
     const isServing =
-      own.keeps === 'live' || (own.isUnwitnessed === false && own.hasBeenReady !== true);
+      own.copy.name === 'live' ||
+      (own.copy.name === 'joining' && own.copy.origin.keptAs === 'live');
     if (!isServing || this.#liveHolders(own.network).length > 0 || this.#reachesAnybody(holder))
       return;
     const record = state.nodes.get(holder);
@@ -149,19 +151,14 @@ export class Freshness {
   #doubt(own: OwnAttachment, record: Pick<FailedHolder, 'address' | 'name'>): void {
     const { state } = this.#parts;
     const holder = record.name;
-    this.#setWitnessed(own, false);
+    this.#change(own, { name: 'witnessed', isWitnessed: false });
     if (this.#portChecks.getOrInsert(holder, []).push(own) > 1) return;
     // A closed port shows that the holder was within reach, and has crashed.
     state.membership.readiness.checkPort(record, PORT_CHECK_MS, (isClosed) => {
       for (const it of isClosed ? (this.#portChecks.get(holder) ?? []) : [])
-        this.#setWitnessed(it, true);
+        this.#change(it, { name: 'witnessed', isWitnessed: true });
       this.#portChecks.delete(holder);
     });
-  }
-
-  #setWitnessed(own: OwnAttachment, isWitnessed: boolean): void {
-    if (own.keeps === undefined) own.isUnwitnessed = !isWitnessed;
-    else if (own.readyAt !== null) this.#set(own, isWitnessed ? 'live' : 'unwitnessed');
   }
 
   #reachesAnybody(except: string): boolean {
@@ -208,17 +205,18 @@ export class Freshness {
 
   #nextSource(own: OwnAttachment, { compared, failed, oldFiles }: Attempt): string | undefined {
     const { state } = this.#parts;
-    const { network, origin } = own;
+    const { network } = own;
+    const origin = keeperOrigin(own.copy);
     const live = this.#liveHolders(network).filter((it) => oldFiles.trusts(it));
     // A node that has left in the middle of its join only passes its writes on, and one without room can fetch no more.
     const isNeedless =
-      (own.keeps === 'fetching' && origin?.kind !== 'asked') || own.hasRefusedWrites === true;
+      (own.copy.name === 'fetching' && origin?.kind !== 'asked') || own.hasRefusedWrites === true;
     if (isNeedless && live.length > 0) return undefined;
     // This node may not have heard yet that the asker is a holder.
     const asker =
       origin?.kind === 'asked' && state.nodes.isActive(origin.by) ? origin.by : undefined;
     if (
-      own.keeps === 'fetching' &&
+      own.copy.name === 'fetching' &&
       asker !== undefined &&
       !compared.has(asker) &&
       !failed.has(asker)
@@ -236,15 +234,12 @@ export class Freshness {
     );
   }
 
-  #isNobodySilent(
-    { hasBeenReady, network }: OwnAttachment,
-    { oldFiles, startedAt }: Attempt,
-  ): boolean {
+  #isNobodySilent({ copy, network }: OwnAttachment, { oldFiles, startedAt }: Attempt): boolean {
     const { standings, state, unknown } = this.#parts;
     const { attachments, clock, membership, nodes } = state;
     if (this.#hasFailedHolder(network) || unknown.mayBeOn(network).length > 0) return false;
     if (attachments.handingOver(network).some(([it]) => nodes.isActive(it))) return false;
-    if (hasBeenReady === true) return true;
+    if (wasReady(copy)) return true;
     // Only a member may start a network from files that may be old, because it can warn its program.
     if (oldFiles.oldness !== undefined) return false;
     if (clock.now() - startedAt < MEETING_MS) return false;
@@ -291,37 +286,39 @@ export class Freshness {
   }
 
   #compared(own: OwnAttachment, attempt: Attempt, source: string, wasLive: boolean): void {
-    const { attachments, replica } = this.#parts.state;
+    const { attachments, clock, replica } = this.#parts.state;
+    const at = clock.now();
     const { keeps, savedCopy } = attachments.peer(source, own.network) ?? {};
     attempt.compared.add(source);
-    if (own.readyAt !== null || own.hasRefusedWrites === true) return;
-    const isOpen = own.keeps === 'fetching' || this.#hasFailedHolder(own.network);
+    if (isReady(own.copy) || own.hasRefusedWrites === true) return;
+    const isOpen = own.copy.name === 'fetching' || this.#hasFailedHolder(own.network);
     const isLive = wasLive && attachments.isReady(own.network, source);
     attempt.oldFiles.noteHolders();
     if (isLive && attempt.oldFiles.trusts(source))
-      this.#set(own, isOpen && keeps === 'unwitnessed' ? keeps : 'live');
-    else if (own.keeps === 'fetching' && (isLive || keeps === 'old')) {
+      this.#change(own, {
+        name: 'ready',
+        at,
+        as: isOpen && keeps === 'unwitnessed' ? keeps : 'live',
+      });
+    else if (own.copy.name === 'fetching' && (isLive || keeps === 'old')) {
       // A copy of a file that may be old is none of the files that ended last.
       if (savedCopy !== undefined && attempt.oldFiles.oldness !== undefined) {
-        own.savedCopy = 'old';
+        this.#change(own, { name: 'doubted' });
         replica.fileMarks.setDoubt(own.network, 'old');
       }
-      this.#set(own, 'old');
+      this.#change(own, { name: 'copied', isOld: true, at });
     }
   }
 
-  #set(own: OwnAttachment, keeps: KeeperState): void {
+  /** Changes the copy's state, and announces a keeper's new one. */
+  #change(own: OwnAttachment, change: CopyChange): void {
     const { clusterGossip, state } = this.#parts;
-    const { attachments, clock, life, networkClock, options, replica } = state;
-    if (own.isLeaving || own.keeps === keeps || life.isClosed) return;
-    own.keeps = keeps;
-    own.hasCopy = keeps !== 'fetching';
-    own.isCopyOutdated = keeps === 'old';
-    if (own.hasCopy) replica.gotCopy(own.network);
-    else if (options.file !== null) replica.withoutCopy.add(own.network);
-    const isLive = keeps === 'live' || keeps === 'unwitnessed';
-    if (isLive) endDoubt(state, own);
-    attachments.setReadyAt(own, isLive ? (own.readyAt ?? clock.now()) : null);
+    const { attachments, life, networkClock } = state;
+    const before = own.copy.name;
+    if (!life.isClosed) attachments.changeCopy(own, change);
+    if (own.copy.name === before) return;
+    if (isReady(own.copy)) endDoubt(state, own);
+    attachments.standingChanged(own);
     attachments.stampOwn(own, networkClock.increment());
     clusterGossip.announceNetwork('join', own.network, own.time);
   }

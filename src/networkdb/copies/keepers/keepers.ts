@@ -1,14 +1,18 @@
-import type {
-  KeeperState,
-  KeepRequest,
-  Keyspace,
-  NetworkEvent,
-  Wipe,
-} from '../../../codec/index.ts';
+import type { KeepRequest, Keyspace, NetworkEvent, Wipe } from '../../../codec/index.ts';
 import { attachmentRetentionMs, deletesKeptMs } from '../../config.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
-import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { CopyState, KeeperOrigin } from '../../replica/copy-state.ts';
+import {
+  isKeeper,
+  isReady,
+  keeperOrigin,
+  markOf,
+  memberOrigin,
+  nextCopy,
+  wasReady,
+} from '../../replica/copy-state.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -22,7 +26,7 @@ import { Agenda } from './agenda.ts';
 import { EmptyStarts } from './empty-starts.ts';
 import { Freshness } from './freshness.ts';
 import { Recruiter } from './recruiter.ts';
-import type { Copy, RoleParts } from './roles.ts';
+import type { RoleParts } from './roles.ts';
 import { announce, beginKeeping, detach, dropCopy, leave } from './roles.ts';
 import { sizeOf } from '../size.ts';
 import { costOf, Room } from './room.ts';
@@ -138,27 +142,18 @@ export class Keepers implements KeeperHooks {
   }
 
   /** Call this before the program joins a network. @returns what the lasting entries here are worth */
-  takeBack(network: string): Copy {
+  takeBack(network: string): CopyState {
     const { state } = this.#parts;
-    const own = state.attachments.held(network);
+    const { attachments, options, replica } = state;
+    const own = attachments.held(network);
     const isSpare = this.#spare.delete(network);
-    if (own === undefined) {
-      this.#dropIfWiped(network);
-      return { isCopyOutdated: isSpare || sizeOf(state, network).entries === 0 };
-    }
-    const { hasBeenReady, keeps, origin } = own;
+    if (own === undefined) this.#dropIfWiped(network);
+    const before = attachments.copyOf(network);
     this.#room.release(network);
-    detach(this.#parts, own, true);
-    if (keeps === 'fetching') {
-      const isPartial =
-        (origin?.kind === 'frozen' || (origin?.kind === 'asked' && origin.isLast)) &&
-        sizeOf(state, network).entries > 0;
-      return { isCopyOutdated: true, ...(isPartial && { hasCopy: false }) };
-    }
-    if (keeps !== 'old')
-      return { hasCopy: true, isCopyOutdated: false, isUnwitnessed: keeps === 'unwitnessed' };
-    if (origin?.kind === 'file' && hasBeenReady !== true) return { isCopyOutdated: false };
-    return { hasCopy: true, isCopyOutdated: true };
+    if (own !== undefined) detach(this.#parts, own, true);
+    const here = sizeOf(state, network).entries === 0 ? 'none' : isSpare ? 'spare' : 'some';
+    const mark = replica.savedCopyOf(network);
+    return nextCopy(before, { name: 'join', mark, here, hasFile: options.file !== null });
   }
 
   /** Ends this node's time as a member. It stays as a keeper, unless it forgets the network or has nothing to keep. */
@@ -168,21 +163,11 @@ export class Keepers implements KeeperHooks {
     this.#undoWipe(own);
     if (forget && !this.#keepsDeletes(own)) return this.#forget(own);
     if (sizeOf(state, network).entries === 0) return void leave(this.#parts, own, false);
-    const isOfFile =
-      own.hasCopy !== true &&
-      state.options.file !== null &&
-      !state.replica.withoutCopy.has(network);
-    const isLive = own.hasCopy === true && own.isCopyOutdated !== true;
-    const live = own.readyAt === null && own.isUnwitnessed === true ? 'unwitnessed' : 'live';
     const noteCopies = this.otherCopies.beforeLeave(network);
+    const mark = state.replica.savedCopyOf(network);
+    const copy = nextCopy(own.copy, { name: 'keep', mark, at: state.clock.now() });
     detach(this.#parts, own, true);
-    const keeper = this.#begin(
-      network,
-      isLive ? live : own.hasCopy === true || isOfFile ? 'old' : 'fetching',
-      {
-        kind: isOfFile ? 'file' : 'leave',
-      },
-    );
+    const keeper = this.#begin(network, copy);
     noteCopies(keeper);
     // A stop that follows at once hands the entries over by itself.
     state.life.after(0, () => keeper.isLeaving || passOnLastWrites(this.#parts, keeper));
@@ -199,7 +184,7 @@ export class Keepers implements KeeperHooks {
         attachments.own(network)?.hasRefusedWrites === true || isDraining(state, localName);
       if ((isUnfit && !request.isLast) || !this.#room.admits(request)) return false;
       const bytes = costOf(request);
-      this.#begin(network, 'fetching', { kind: 'asked', by, isLast: request.isLast, bytes });
+      this.#beginDormant(network, 'asked', { kind: 'asked', by, isLast: request.isLast, bytes });
       if (!request.isLast) this.#room.count(network, bytes);
       // A joiner asks because it reaches no other keeper (`readiness/go-between.ts`).
       if (attachments.isMember(network, by) && !attachments.isReady(network, by))
@@ -214,18 +199,16 @@ export class Keepers implements KeeperHooks {
 
   /** Makes this node the first holder of a network, for an operator who restores it. Its copy is not whole yet. */
   beginRestore(network: string): void {
-    this.#begin(network, 'fetching', { kind: 'restore' });
+    this.#beginDormant(network, 'asked', { kind: 'restore' });
   }
 
   isGoing(network: string): boolean {
     const own = this.#parts.state.attachments.held(network);
-    return (
-      this.#surplus.isGoing(network) || (own?.keeps !== undefined && own.hasRefusedWrites === true)
-    );
+    return this.#surplus.isGoing(network) || (own?.hasRefusedWrites === true && isKeeper(own.copy));
   }
 
   hasRoomFor(network: string, bytes: number): boolean {
-    const { origin } = this.#parts.state.attachments.held(network) ?? {};
+    const origin = keeperOrigin(this.#parts.state.attachments.copyOf(network));
     return origin?.kind !== 'asked' || this.#room.fits({ entries: 1, bytes });
   }
 
@@ -269,12 +252,13 @@ export class Keepers implements KeeperHooks {
     const isNews = replica.wipes.note(wipe);
     const own = attachments.held(network);
     if (replica.wipes.upTo(network) !== wipe.upTo) return;
-    if (own !== undefined && own.keeps === undefined) return this.#memberHeardOfWipe(own);
+    if (own !== undefined && !isKeeper(own.copy)) return this.#memberHeardOfWipe(own);
     // A copy without entries stays for a failed holder that may return later.
     if (replica.liveLasting(network) === 0 && replica.failureReports.hasEverHeld(network)) return;
     if (own === undefined) return void this.#dropIfWiped(network);
     // A member may have joined since, and asked for a keeper of its new entries.
-    const isAsked = own.origin?.kind === 'asked' && attachments.isHolder(network, own.origin.by);
+    const origin = keeperOrigin(own.copy);
+    const isAsked = origin?.kind === 'asked' && attachments.isHolder(network, origin.by);
     const isEmpty = sizeOf(this.#parts.state, network).entries === 0;
     if (!(isEmpty ? isNews && !isAsked : isWiped(this.#parts.state, network))) return;
     // The wiper may be a job that ends at once, so this node's leave carries the news on.
@@ -285,7 +269,7 @@ export class Keepers implements KeeperHooks {
   /** Call this when a stopping holder says that this node has its whole copy. */
   heardOfCompletion(network: string, isOld: boolean): void {
     const own = this.#parts.state.attachments.held(network);
-    if (own?.keeps !== undefined) this.#freshness.gotCopy(own, isOld);
+    if (own !== undefined && isKeeper(own.copy)) this.#freshness.gotCopy(own, isOld);
     else if (own === undefined) this.#agenda.soon(network);
   }
 
@@ -309,14 +293,15 @@ export class Keepers implements KeeperHooks {
       });
     const isLoss = node !== null && node !== localName && !attachments.isHolder(network, node);
     if (isLoss && nodes.isFailed(node)) this.#freshness.holderFailed(own, node);
-    if (own.keeps === undefined && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
+    if (!isKeeper(own.copy) && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
       return;
     if (isLoss) {
       const { file, keeps } = attachments.peer(node, network) ?? {};
       // A last copy that a stop has handed on would otherwise stay alone for a whole deploy.
-      const isHeir = own.origin?.kind === 'asked' && own.origin.isLast && own.origin.by === node;
+      const origin = keeperOrigin(own.copy);
+      const isHeir = origin?.kind === 'asked' && origin.isLast && origin.by === node;
       // A keeper does not wait for a member that has left no file behind: its own copy is the only one.
-      const isReplica = keeps === undefined && own.keeps === undefined;
+      const isReplica = keeps === undefined && !isKeeper(own.copy);
       this.recruiter.lost(network, node, !isHeir && (isReplica || file !== undefined));
     }
     this.#agenda.soon(network);
@@ -325,7 +310,7 @@ export class Keepers implements KeeperHooks {
   /** Call this when a live lasting entry has been stored, before `Holdings` is told. */
   stored(network: string): void {
     const own = this.#parts.state.attachments.held(network);
-    if (own?.keeps !== undefined) this.#agenda.after(network, GROWTH_MS);
+    if (own !== undefined && isKeeper(own.copy)) this.#agenda.after(network, GROWTH_MS);
     if (own !== undefined) this.#emptyStarts.stored(own);
     if (own === undefined || own.holdsLasting === true) return;
     this.otherFiles.changed(network);
@@ -372,13 +357,13 @@ export class Keepers implements KeeperHooks {
     if (attachments.keptNetworks.size > 0 && nodes.failedCount > 0)
       for (const name of otherSide(this.#parts.state).hosts.keys())
         for (const network of attachments.networksOf(name))
-          if (attachments.held(network)?.keeps === 'live') this.#agenda.soon(network);
+          if (attachments.copyOf(network).name === 'live') this.#agenda.soon(network);
     for (const keyspace of this.#changedKeyspaces()) {
       const own = isLasting(keyspace) ? attachments.held(networkOf(keyspace)) : undefined;
       if (own === undefined) continue;
       this.otherFiles.changed(own.network);
       if (
-        own.keeps !== undefined ||
+        isKeeper(own.copy) ||
         replica.wipes.upTo(own.network) !== undefined ||
         this.#emptyStarts.isOvertaken(own) ||
         !this.recruiter.isSettled(own.network)
@@ -426,9 +411,15 @@ export class Keepers implements KeeperHooks {
     this.#agenda.soon(network);
   }
 
-  #begin(network: string, keeps: KeeperState, origin: KeeperOrigin): OwnAttachment {
+  #beginDormant(network: string, name: 'asked' | 'wake', origin: KeeperOrigin): void {
+    const { attachments, replica } = this.#parts.state;
+    const mark = replica.savedCopyOf(network);
+    this.#begin(network, nextCopy(attachments.copyOf(network), { name, mark, origin }));
+  }
+
+  #begin(network: string, copy: CopyState): OwnAttachment {
     this.#spare.delete(network);
-    const own = beginKeeping(this.#parts, network, keeps, origin);
+    const own = beginKeeping(this.#parts, network, copy);
     this.#agenda.soon(network);
     return own;
   }
@@ -450,10 +441,10 @@ export class Keepers implements KeeperHooks {
   #memberHeardOfWipe(own: OwnAttachment): void {
     const { standings, state } = this.#parts;
     const { network } = own;
-    if (own.hasBeenReady === true) return this.#agenda.soon(network);
-    if (!(own.savedCopy !== undefined || own.isSynced) || !isWiped(state, network)) return;
+    if (wasReady(own.copy)) return this.#agenda.soon(network);
+    if (!(markOf(own.copy) !== undefined || own.isSynced) || !isWiped(state, network)) return;
     state.replica.forgetLasting(network);
-    Object.assign(own, this.#parts.holdings.atJoin(network), { hasCopy: undefined });
+    Object.assign(own, this.#parts.holdings.atJoin(network));
     standings.of(network)?.beginAnew();
   }
 
@@ -461,10 +452,13 @@ export class Keepers implements KeeperHooks {
   #undoWipe(own: OwnAttachment): boolean {
     const { state } = this.#parts;
     const upTo = state.replica.wipes.upTo(own.network);
-    if (upTo === undefined || own.hasBeenReady !== true) return false;
+    if (upTo === undefined || !wasReady(own.copy)) return false;
     if (!hasEntryUpTo(state, own.network, upTo)) return false;
     // A member that has only come back since then was not cut off from the wipe. Its program has seen the entries, so it deletes them.
-    if (own.isFromFileAlone === true && dateOfTime(own.endedUpTo ?? 0) > dateOfTime(upTo))
+    if (
+      memberOrigin(own.copy).isFromFileAlone === true &&
+      dateOfTime(own.endedUpTo ?? 0) > dateOfTime(upTo)
+    )
       state.slices.start(deleteUpTo(this.#parts, own, upTo));
     noteWipe(state, own, upTo, true);
     return true;
@@ -476,7 +470,7 @@ export class Keepers implements KeeperHooks {
     const { network } = own;
     if (state.replica.liveLasting(network) > 0 || sizeOf(state, network).entries === 0)
       return false;
-    return own.readyAt !== null && stayingMembers(state, network).length === 0;
+    return isReady(own.copy) && stayingMembers(state, network).length === 0;
   }
 
   #forget(own: OwnAttachment): void {
@@ -488,7 +482,7 @@ export class Keepers implements KeeperHooks {
     if (leave(this.#parts, own, true, wipes)) this.#keepSpare(network);
     // An empty copy tells joiners not to wait for a silent keeper, and that one of the wipe, however late it returns.
     else if (wipes && own.forgets === true && state.replica.failureReports.hasEverHeld(network))
-      this.#begin(network, 'live', { kind: 'leave' });
+      this.#begin(network, { name: 'live', since: state.clock.now(), origin: { kind: 'leave' } });
     if (!isAble || members.length === 0 || own.forgets !== true) return;
     this.#forgotBeside.set(network, members);
     state.life.after(
@@ -521,9 +515,7 @@ export class Keepers implements KeeperHooks {
     if (attachments.held(network) !== undefined || state.life.hasLeft) return;
     if (sizeOf(state, network).entries === 0) return void this.#spare.delete(network);
     if (replica.liveLasting(network) > 0 && this.#dropIfWiped(network)) return;
-    this.#begin(network, replica.withoutCopy.has(network) ? 'fetching' : 'old', {
-      kind: this.#spare.has(network) ? 'frozen' : 'file',
-    });
+    this.#beginDormant(network, 'wake', { kind: this.#spare.has(network) ? 'spare' : 'file' });
     this.recruiter.awaitDeploy(network);
   }
 
@@ -536,19 +528,20 @@ export class Keepers implements KeeperHooks {
       this.#finishWipe(network);
       return this.wake(network);
     }
-    const isUndone = own.keeps === undefined && this.#undoWipe(own);
+    const isUndone = !isKeeper(own.copy) && this.#undoWipe(own);
     const start = this.#emptyStarts.review(own);
-    if (start === 'doubt' && own.keeps === undefined) standings.of(network)?.shareDoubt();
-    else if (start === 'doubt') this.#freshness.wasAway(own, 'failed');
+    if (start === 'doubt' && !isKeeper(own.copy)) standings.of(network)?.shareDoubt();
+    else if (start === 'doubt') this.#freshness.wasAway(own, 'doubted');
     else if (start === 'news' || isUndone) announce(this.#parts, own);
-    if (own.keeps === undefined) return this.recruiter.review(own);
+    if (!isKeeper(own.copy)) return this.recruiter.review(own);
     if (this.#hasNothingToKeep(own)) return this.#drop(own);
     this.#freshness.review(own);
     const isSecond = otherHolders(state, network).some(
       (it) => isCurrent(state, it) && attachments.isReady(network, it),
     );
+    const { copy } = own;
     const announced =
-      own.keeps === 'fetching' && own.origin?.kind === 'asked' ? own.origin.bytes : 0;
+      copy.name === 'fetching' && copy.origin.kind === 'asked' ? copy.origin.bytes : 0;
     if (isSecond) this.#room.count(network, announced);
     else this.#room.release(network);
     this.#surplus.review(own, false);
@@ -569,20 +562,22 @@ export class Keepers implements KeeperHooks {
   #hasNothingToKeep(own: OwnAttachment): boolean {
     const { state } = this.#parts;
     const { attachments, clock, options, replica } = state;
-    const { network, origin } = own;
+    const { copy, network } = own;
     const emptied = this.#emptied.of(network);
     if (replica.liveLasting(network) > 0) {
       emptied.since = null;
       return isWiped(state, network);
     }
     const hasDeletes = sizeOf(state, network).entries > 0;
-    const hasNews = hasDeletes || (own.wipedUpTo !== undefined && own.keeps === 'live');
+    const hasNews = hasDeletes || (own.wipedUpTo !== undefined && copy.name === 'live');
     const isAwaited = hasNews
       ? replica.failureReports.hasEverHeld(network)
-      : own.keeps === 'fetching' && attachments.holderCount(network) > 1;
+      : copy.name === 'fetching' && attachments.holderCount(network) > 1;
     const leftMs =
       (emptied.since ??= clock.now()) +
-      (hasDeletes || origin?.kind === 'restore' ? attachmentRetentionMs(options) : EMPTY_MS) -
+      (hasDeletes || keeperOrigin(copy)?.kind === 'restore'
+        ? attachmentRetentionMs(options)
+        : EMPTY_MS) -
       clock.now();
     const hasRoom = 2 * attachments.keptNetworks.size <= options.limits.maxNetworksPerNode;
     if (

@@ -1,5 +1,6 @@
 import type { NetworkEvent } from '../../../codec/index.ts';
 import { equalBytes } from '../../../codec/index.ts';
+import { isKeeper, keeperOrigin } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -54,12 +55,13 @@ export class OtherCopies {
   }
 
   /** Whether another node's tables file has a keeper's entries. */
-  isSaved({ network, origin }: OwnAttachment): boolean {
+  isSaved({ copy, network }: OwnAttachment): boolean {
     const { state } = this.#parts;
     const { attachments } = state;
     const saves = (holder: string): boolean =>
       attachments.isReady(network, holder) && attachments.peer(holder, network)?.file === 'own';
-    if (origin?.kind === 'asked' && otherHolders(state, network).some(saves)) return true;
+    if (keeperOrigin(copy)?.kind === 'asked' && otherHolders(state, network).some(saves))
+      return true;
     return this.#isStill(network, this.#of(network)?.savedAs);
   }
 
@@ -77,13 +79,13 @@ export class OtherCopies {
   #savedBy(network: string, member: string, checksum: Uint8Array | null): void {
     const { state } = this.#parts;
     const own = state.attachments.held(network);
-    if (own?.keeps === undefined || state.options.file !== null) return;
+    if (own === undefined || !isKeeper(own.copy) || state.options.file !== null) return;
     const evidence = this.#evidence.getOrInsert(own, { informed: [], leftAs: null, savedAs: null });
     const isOfBoth = lastingGroups(state, network).every(
       ({ owner }) => owner === member || owner === state.localName,
     );
     if (
-      own.origin?.kind === 'asked' ||
+      own.copy.origin.kind === 'asked' ||
       (isOfBoth && evidence.informed.includes(member)) ||
       this.#isStill(network, checksum)
     )

@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import { OTHER_NETWORKS } from '../../replica/file-marks.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -75,7 +76,7 @@ export class OtherFiles {
     if (silent.length > 0) this.#withSilent.add(network);
     for (const holder of silent) this.#checkPort(holder);
     const count = silent.length + holders.filter((it) => this.#saves(network, it)).length;
-    const isSure = own.readyAt !== null && own.keeps !== 'unwitnessed';
+    const isSure = isReady(own.copy) && own.copy.name !== 'unwitnessed';
     if (isSure || count > 0) replica.fileMarks.setOtherFiles(network, count);
   }
 

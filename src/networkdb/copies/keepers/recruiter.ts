@@ -2,6 +2,7 @@ import { announcesFile, encodeKeepRequest, WRITES_KIND } from '../../../codec/in
 import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isKeeper, isReady, isWhole, keeperOrigin } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
@@ -276,8 +277,10 @@ export class Recruiter {
   #isWanted(own: OwnAttachment): boolean {
     const { state } = this.#parts;
     const { network } = own;
-    const isWhole = own.keeps === undefined ? own.readyAt !== null : own.keeps !== 'fetching';
-    if (!isWhole || (own.keeps !== undefined && isDraining(state, state.localName))) return false;
+    const isAble = isKeeper(own.copy)
+      ? isWhole(own.copy) && !isDraining(state, state.localName)
+      : isReady(own.copy);
+    if (!isAble) return false;
     if (state.replica.liveLasting(network) > 0) return true;
     return (
       sizeOf(state, network).entries > 0 &&
@@ -312,7 +315,7 @@ export class Recruiter {
   }
 
   #nextOf(
-    { network, origin }: OwnAttachment,
+    { copy, network }: OwnAttachment,
     { askedAt, hasLostHolder }: Search,
     places: readonly string[],
   ): string | undefined {
@@ -325,7 +328,7 @@ export class Recruiter {
     const able = places.filter(
       (it) => !isDraining(state, it) && !isSpent(it) && !this.#parts.silences.isSilent(it),
     );
-    const isFirst = !hasLostHolder && (origin === undefined || origin.kind === 'leave');
+    const isFirst = !hasLostHolder && (keeperOrigin(copy)?.kind ?? 'leave') === 'leave';
     const ranked = this.#ranked(network, able, isFirst ? this.ages.newcomers(able) : undefined);
     return ranked.find((it) => !askedAt.has(it) || !this.#isDoubted(it)) ?? ranked[0];
   }

@@ -1,6 +1,7 @@
-import type { KeeperState } from '../../../codec/index.ts';
 import { attachmentRetentionMs } from '../../config.ts';
-import type { KeeperOrigin, OwnAttachment } from '../../replica/peers/attachments.ts';
+import type { CopyState } from '../../replica/copy-state.ts';
+import { keeperOrigin } from '../../replica/copy-state.ts';
+import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { Replication } from '../../replication/index.ts';
 import { lastingChecksum } from '../hand-over/final-copy.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
@@ -19,9 +20,6 @@ export type RoleParts = Pick<Replication, 'clusterGossip' | 'confirmations' | 's
   readonly holdings: Pick<Holdings, 'atJoin'>;
 };
 
-/** What a node's lasting entries are worth when it joins their network. */
-export type Copy = Pick<OwnAttachment, 'hasCopy' | 'isCopyOutdated' | 'isUnwitnessed'>;
-
 /** Ends this node's time as a holder, without a word. @param keepsLasting - whether to hide the lasting entries */
 export function detach(
   { confirmations, state }: RoleParts,
@@ -31,7 +29,7 @@ export function detach(
   const { attachments, countdown, networkClock, options, replica, slices, tableClock } = state;
   confirmations.leaveNetwork(own.network);
   own.endedUpTo = tableClock.increment();
-  own.keeps = undefined;
+  attachments.changeCopy(own, { name: 'leave' });
   own.expiresAt = countdown.after(attachmentRetentionMs(options));
   attachments.stampOwn(own, networkClock.increment(), true);
   slices.start(replica.leaveNetwork(own.network, keepsLasting));
@@ -41,18 +39,14 @@ export function detach(
 export function beginKeeping(
   { clusterGossip, holdings, state }: RoleParts,
   network: string,
-  keeps: KeeperState,
-  origin: KeeperOrigin,
+  copy: CopyState,
 ): OwnAttachment {
-  const { attachments, clock, membership, networkClock, options, replica, tableClock } = state;
+  const { attachments, membership, networkClock, options, replica, tableClock } = state;
   const time = networkClock.increment();
-  const isLive = keeps === 'live' || keeps === 'unwitnessed';
   const own: OwnAttachment = {
     ...holdings.atJoin(network),
-    ...(isLive && { hasBeenReady: true, savedCopy: undefined }),
     network,
-    keeps,
-    origin,
+    copy,
     time,
     joinTime: time,
     endedUpTo: tableClock.increment(),
@@ -61,15 +55,11 @@ export function beginKeeping(
     isSynced: true,
     hasFetched: true,
     hasMetPeers: true,
-    hasCopy: keeps !== 'fetching',
-    isCopyOutdated: keeps === 'old',
-    readyAt: isLive ? clock.now() : null,
   };
-  if (keeps === 'fetching' && options.file !== null) replica.withoutCopy.add(network);
   attachments.setOwn(own);
   replica.joinNetwork(network);
   membership.readiness.enterNetwork(network);
-  const isSaved = origin.kind === 'leave' && options.file !== null;
+  const isSaved = keeperOrigin(copy)?.kind === 'leave' && options.file !== null;
   clusterGossip.announceNetwork('join', network, time, {
     keptChecksum: isSaved ? lastingChecksum(state, network) : undefined,
   });

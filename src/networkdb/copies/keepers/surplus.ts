@@ -9,6 +9,7 @@ import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Confirmation, Replication } from '../../replication/index.ts';
 import { randomBelow } from '../../../runtime/index.ts';
+import { keeperOrigin } from '../../replica/copy-state.ts';
 import type { Agenda } from './agenda.ts';
 
 /*
@@ -111,9 +112,10 @@ export class Surplus {
   }
 
   /** How many other holders make a keeper needless. */
-  #needed({ keeps, origin }: OwnAttachment, isUnfit: boolean): number {
+  #needed({ copy }: OwnAttachment, isUnfit: boolean): number {
+    const origin = keeperOrigin(copy);
     const isAsked = origin?.kind === 'asked';
-    if (isUnfit || (keeps === 'fetching' && !isAsked)) return 1;
+    if (isUnfit || (copy.name === 'fetching' && !isAsked)) return 1;
     return isAsked && !origin.isLast ? 2 : this.#parts.state.options.copies;
   }
 
@@ -121,10 +123,11 @@ export class Surplus {
   #heirs(own: OwnAttachment, { seenAt }: Keeper, isUnfit: boolean): string[] {
     const { state } = this.#parts;
     const { attachments, clock, localName, replica } = state;
-    const { network, origin } = own;
+    const { network } = own;
+    const origin = keeperOrigin(own.copy);
     const needed = this.#needed(own, isUnfit);
     const isAsked = origin?.kind === 'asked';
-    const isWhole = own.keeps !== 'fetching';
+    const isWhole = own.copy.name !== 'fetching';
     if ((isAsked && !isWhole && !isUnfit) || savesForOthers(state, network)) return [];
     const hasFile = replica.file === 'own';
     const saves = (holder: string): boolean => attachments.peer(holder, network)?.file === 'own';

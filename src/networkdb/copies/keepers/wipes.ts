@@ -1,5 +1,6 @@
 import { deletesKeptMs } from '../../config.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherMembers } from '../../replica/peers/sharing.ts';
@@ -26,7 +27,7 @@ export function mayWipe(
   { attachments, localName, nodes, replica }: Context,
   own: OwnAttachment,
 ): boolean {
-  if (own.readyAt === null) return false;
+  if (!isReady(own.copy)) return false;
   const silent = replica.failureReports.holders(own.network);
   const isKeeper = (name: string): boolean =>
     attachments.peer(name, own.network)?.keeps !== undefined;

@@ -1,5 +1,6 @@
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
@@ -27,7 +28,7 @@ type Context = Uses<
 
 type Holding = Pick<
   OwnAttachment,
-  'oldestAt' | 'file' | 'holdsLasting' | 'isWipeUndone' | 'savedCopy' | 'wipedUpTo'
+  'oldestAt' | 'file' | 'holdsLasting' | 'isWipeUndone' | 'wipedUpTo'
 >;
 
 /** That this node has just begun to hold lasting entries of a network. */
@@ -69,7 +70,6 @@ export class Holdings {
     return {
       holdsLasting,
       file: replica.file,
-      savedCopy: replica.savedCopyOf(network),
       oldestAt: oldestDate(this.#state, network),
       // A holder that has missed the wipe must hear of it before it sends its entries.
       wipedUpTo: wipe?.upTo,
@@ -131,7 +131,7 @@ export class Holdings {
       if (own?.holdsLasting !== true) this.#held.delete(network);
       if (own === undefined) continue;
       const isEmptied =
-        own.holdsLasting === true && own.readyAt !== null && replica.liveLasting(network) === 0;
+        own.holdsLasting === true && isReady(own.copy) && replica.liveLasting(network) === 0;
       if (!isEmptied && own.file === replica.file) continue;
       if (isEmptied) own.holdsLasting = false;
       own.file = replica.file;

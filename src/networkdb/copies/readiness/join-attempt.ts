@@ -1,6 +1,7 @@
 import type { BootstrapBlocker, SeedWait } from '../../../cluster/index.ts';
 import type { Address } from '../../../runtime/index.ts';
 import { isExisting, LIBRARY_PREFIX } from '../../config.ts';
+import { isLatest, isWhole, wasReady } from '../../replica/copy-state.ts';
 import { OTHER_NETWORKS } from '../../replica/file-marks.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
@@ -122,7 +123,7 @@ export class JoinAttempt {
     if (doubt === CUT_OFF_KEEPER && this.#parts.silentHolders.areBeingChecked(this.#own.network))
       return { isReady: false };
     // The seeds have answered, so the files are back or gone for good.
-    if (obstacle === null && this.#own.hasCopy !== true && this.#mayBeSaved)
+    if (obstacle === null && !isWhole(this.#own.copy) && this.#mayBeSaved)
       this.#parts.state.replica.fileMarks.setDoubt(OTHER_NETWORKS, 0);
     if (doubt !== undefined && copy.isSaved) this.#parts.givenUp.add(doubt);
     if (this.#oldness === undefined) return { isReady: true, doubt };
@@ -195,13 +196,13 @@ export class JoinAttempt {
     const exists = isCalledExisting || isListed;
     if (exists && this.#oldness === 'surely')
       return { cause: 'seeds', ...oldCopyWait(isCalledExisting) };
-    if (this.#own.hasCopy !== true) {
+    if (!isWhole(this.#own.copy)) {
       const needsCopy = exists && !copy.isSaved;
       const evidence = { blockers: this.blockers, needsCopy, isCalledExisting, silentHolders };
       return seedsObstacle({ ...evidence, ...this.#patience() });
     }
     // Only a ready member's tables lift a refusal. Another copy may come from the file of a member with the same wrong key.
-    const mayBeRefused = !this.tables.hasReadyTables && this.#own.hasBeenReady !== true;
+    const mayBeRefused = !this.tables.hasReadyTables && !wasReady(this.#own.copy);
     const refusal = mayBeRefused ? refusalObstacle(this.blockers, this.#patience()) : null;
     if (refusal !== null) return refusal;
     if (silentHolders.length > 0) return { cause: 'seeds', ...silentHolderWait(silentHolders) };
@@ -227,14 +228,14 @@ export class JoinAttempt {
     const { network } = this.#own;
     if (replica.fileMarks.doubtOf(OTHER_NETWORKS) === undefined) return false;
     if (network.startsWith(LIBRARY_PREFIX) || this.#parts.serviceNames.has(network)) return false;
-    return this.#own.hasBeenReady !== true && store.sizeOf(keyspacesFor(network, 'network')) === 0;
+    return !wasReady(this.#own.copy) && store.sizeOf(keyspacesFor(network, 'network')) === 0;
   }
 
   /** Whether all that this node has seen of the network is a copy from others, who may have been cut off. */
   get #mayHaveOldCopy(): boolean {
-    const { hasBeenReady, hasCopy } = this.#own;
+    const { copy } = this.#own;
     const isIgnored = this.#parts.state.options.silentSeeds === 'ignore';
-    return hasCopy === true && hasBeenReady !== true && !isIgnored;
+    return isWhole(copy) && !wasReady(copy) && !isIgnored;
   }
 
   #company(): Company {
@@ -273,8 +274,8 @@ export class JoinAttempt {
   #doubtOfStart(): string | undefined {
     const { givenUp, silentHolders, state } = this.#parts;
     if (state.options.silentSeeds === 'ignore') return undefined;
-    if (this.#join.copy.isLatest)
-      return this.#own.hasCopy === true
+    if (isLatest(this.#own.copy))
+      return isWhole(this.#own.copy)
         ? doubtOfKeepers(state, this.#own, this.tables.isFromMember)
         : silentHolders.besideFile(this.#own.network).doubt;
     // A seed that rejects this node runs members whose networks it cannot see.
@@ -291,9 +292,9 @@ export class JoinAttempt {
 
   /** The sign that the network had entries, if this node has no copy of them and nobody to wait for. */
   #loss(): string | undefined {
-    const { hasCopy, hasRefusedWrites, network } = this.#own;
+    const { copy, hasRefusedWrites, network } = this.#own;
     // A node without room has raised `WARN_LIMIT`.
-    if (hasCopy === true || this.#join.copy.isSaved || hasRefusedWrites === true) return undefined;
+    if (isWhole(copy) || this.#join.copy.isSaved || hasRefusedWrites === true) return undefined;
     if (this.#join.copy.isRecipient && this.#parts.state.replica.liveLasting(network) > 0)
       return 'it may have been handed only some of the lasting entries';
     return this.#parts.silentHolders.lossOf(network);
@@ -307,10 +308,10 @@ export class JoinAttempt {
   /** The failed members whose entries this node would overlook if it started the network. */
   #silentHolders(): FailedHolder[] {
     const { silentHolders, state } = this.#parts;
-    const { hasCopy, network } = this.#own;
+    const { copy, network } = this.#own;
     if (state.options.silentSeeds === 'ignore') return [];
-    if (!this.#join.copy.isLatest) return silentHolders.of(network, this.#parts.isAnyReady());
+    if (!isLatest(this.#own.copy)) return silentHolders.of(network, this.#parts.isAnyReady());
     if (this.#awaitsLargerSide) return this.#running();
-    return hasCopy === true ? [] : silentHolders.besideFile(network).awaited;
+    return isWhole(copy) ? [] : silentHolders.besideFile(network).awaited;
   }
 }

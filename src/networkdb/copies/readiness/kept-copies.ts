@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { memberOrigin, wasReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import type { Place } from '../../replica/peers/machines.ts';
@@ -94,11 +95,11 @@ export function doubtOfKeepers(
 ): string | undefined {
   const { attachments } = state;
   const { network } = own;
-  if (own.hasBeenReady === true || isFromMember) return undefined;
+  if (wasReady(own.copy) || isFromMember) return undefined;
   const live = otherHolders(state, network).filter((it) => attachments.isReady(network, it));
   const isUnwitnessed =
     live.length === 0
-      ? own.isUnwitnessed === true
+      ? memberOrigin(own.copy).keptAs === 'unwitnessed'
       : live.every((it) => attachments.peer(it, network)?.keeps === 'unwitnessed');
   return isUnwitnessed || holdersBeyond(state, network).length > 0 ? CUT_OFF_KEEPER : undefined;
 }

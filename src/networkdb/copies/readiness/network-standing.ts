@@ -2,6 +2,7 @@ import type { BootstrapBlocker, SeedWait } from '../../../cluster/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import { isDraining } from '../../ownership/candidates.ts';
+import { isWhole, wasReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { JoinResult } from '../../replication/index.ts';
 import type { Join } from './join-attempt.ts';
@@ -169,7 +170,7 @@ export class NetworkStanding {
   /** Notes that a member says that its hand-over to this node is complete. */
   heardOfCompletion(isOld: boolean): void {
     this.#join.copy.handOverEnded(isOld);
-    if (!isOld && this.#own.hasCopy === true) this.#attempt?.tables.heardOfCompletion();
+    if (!isOld && isWhole(this.#own.copy)) this.#attempt?.tables.heardOfCompletion();
     this.reviewSoon();
   }
 
@@ -192,6 +193,7 @@ export class NetworkStanding {
 
   /** Returns to `joining`, and asks all nodes again. One may have the file that ended last. */
   shareDoubt(): void {
+    this.#parts.state.attachments.changeCopy(this.#own, { name: 'doubted' });
     this.joinAgain();
     this.#parts.syncAgain(this.#own.network);
   }
@@ -255,8 +257,7 @@ export class NetworkStanding {
     const { clock, membership, warn } = this.#parts.state;
     const afterMs = this.joiningMs;
     const isFirst = !this.#parts.isAnyReady();
-    const isFounder = !attempt.tables.hasReadyTables && this.#own.hasBeenReady !== true;
-    if (isFounder && this.#own.savedCopy !== undefined) this.#own.isFromFileAlone = true;
+    const isFounder = !attempt.tables.hasReadyTables && !wasReady(this.#own.copy);
     this.#join.copy.received();
     endDoubt(this.#parts.state, this.#own);
     this.#enter(isFounder ? { name: 'founder', since: clock.now() } : { name: 'ready' });
@@ -267,7 +268,12 @@ export class NetworkStanding {
   #enter(state: State): void {
     const { attachments, clock, logger } = this.#parts.state;
     this.#state = state;
-    attachments.setReadyAt(this.#own, state.name === 'joining' ? null : clock.now());
+    const isAlone = state.name === 'founder';
+    attachments.changeCopy(
+      this.#own,
+      state.name === 'joining' ? { name: 'away' } : { name: 'ready', at: clock.now(), isAlone },
+    );
+    attachments.standingChanged(this.#own);
     this.#parts.announce(this.#own);
     logger.info(
       { network: this.#own.network, standing: this.value },

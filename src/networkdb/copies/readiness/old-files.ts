@@ -1,5 +1,6 @@
 import type { SavedCopy } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { markOf, wasReady } from '../../replica/copy-state.ts';
 import type { Attachment, OwnAttachment } from '../../replica/peers/attachments.ts';
 import { APART, apart } from '../../replica/peers/machines.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -56,7 +57,6 @@ function groupsOf({ store }: Uses<'store'>, network: string): OwnerGroup[] {
 
 /** Call this when a copy is about to be ready. */
 export function endDoubt(state: Uses<'clock' | 'replica' | 'store'>, own: OwnAttachment): void {
-  own.savedCopy = undefined;
   state.replica.fileMarks.setDoubt(own.network, 0);
   own.oldestAt = Math.min(own.oldestAt ?? Infinity, oldestDate(state, own.network));
 }
@@ -75,13 +75,13 @@ export class OldFiles {
 
   /** Set if files have the network, but not those that ended last. */
   get oldness(): Oldness | undefined {
-    return this.#own.hasBeenReady === true || this.#met === 'last' ? undefined : this.#met;
+    return wasReady(this.#own.copy) || this.#met === 'last' ? undefined : this.#met;
   }
 
   /** Whether the tables of a holder that is ready make this node ready. */
   trusts(holder: string): boolean {
-    const { hasBeenReady, network } = this.#own;
-    if (!this.#hasMetMark || hasBeenReady === true) return true;
+    const { copy, network } = this.#own;
+    if (!this.#hasMetMark || wasReady(copy)) return true;
     const { oldestAt } = this.#state.attachments.peer(holder, network) ?? {};
     return !hasEntryBefore(this.#state, network, oldestAt);
   }
@@ -102,11 +102,11 @@ export class OldFiles {
   #doubtIfOvertaken(): void {
     const { attachments, replica } = this.#state;
     const own = this.#own;
-    const { network, oldestAt, savedCopy } = own;
-    if (typeof savedCopy !== 'number' || !hasEntryBefore(this.#state, network, oldestAt)) return;
+    const { copy, network, oldestAt } = own;
+    if (typeof markOf(copy) !== 'number' || !hasEntryBefore(this.#state, network, oldestAt)) return;
     const isMarked = (it: string): boolean => (attachments.peer(it, network)?.savedCopy ?? 0) !== 0;
     if (!otherHolders(this.#state, network).some(isMarked)) return;
-    own.savedCopy = 'old';
+    attachments.changeCopy(own, { name: 'doubted' });
     replica.fileMarks.setDoubt(network, 'old');
     this.#met = undefined;
   }
@@ -114,10 +114,10 @@ export class OldFiles {
   /** One for each file. Processes that say that they share a file have that of another process on their machine. */
   #marks(): SavedCopy[] {
     const { attachments, localName, replica } = this.#state;
-    const { network, savedCopy } = this.#own;
+    const { copy, network } = this.#own;
     const keepers = Array.from(attachments.handingOver(network), ([name]) => name);
-    const markOf = (name: string, peer: Attachment | undefined): SavedCopy | undefined => {
-      if (name === localName) return replica.fileMarks.doubtOf(network) ?? savedCopy;
+    const markOfHolder = (name: string, peer: Attachment | undefined): SavedCopy | undefined => {
+      if (name === localName) return replica.fileMarks.doubtOf(network) ?? markOf(copy);
       if (
         typeof peer?.savedCopy === 'number' &&
         hasEntryBefore(this.#state, network, peer.oldestAt)
@@ -128,7 +128,7 @@ export class OldFiles {
     const names = new Set([localName, ...otherHolders(this.#state, network), ...keepers]);
     const files = [...names].flatMap((name) => {
       const peer = attachments.peer(name, network);
-      const mark = markOf(name, peer);
+      const mark = markOfHolder(name, peer);
       const isShared = (name === localName ? replica.file : peer?.file) === 'shared' && mark !== 0;
       return mark === undefined ? [] : { mark, isShared, name };
     });

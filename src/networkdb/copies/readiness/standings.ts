@@ -2,6 +2,7 @@ import type { SeedWait } from '../../../cluster/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { oneWayMs } from '../../replica/peers/distance.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
@@ -68,9 +69,9 @@ export class Standings {
       goBetweens: new GoBetweens(parts),
       mayBeOn: (network) => parts.unknown.mayBeOn(network),
       announce: (own) => {
-        if (own.readyAt === null) this.#warnings.watch(own.network);
+        if (own.copy.name !== 'ready') this.#warnings.watch(own.network);
         else {
-          this.#readyAt = own.readyAt;
+          this.#readyAt = own.copy.since;
           this.#warnings.end(own.network);
           this.mistakenNames.becameReady();
         }
@@ -199,8 +200,7 @@ export class Standings {
   #whenHeard(network: string, done: (reason: Error | null) => void): void {
     const { state } = this.#parts;
     const listening = otherHolders(state, network).filter((member) => isCurrent(state, member));
-    const isReady = (state.attachments.held(network)?.readyAt ?? null) !== null;
-    if (!isReady || listening.length === 0) return done(null);
+    if (!isReady(state.attachments.copyOf(network)) || listening.length === 0) return done(null);
     const open = new Set(sample(state.random, listening, MAX_ROUND_TRIPS));
     const heard = state.waiters.create<null>('the members to hear that this one is ready');
     heard.promise.then(done, done);

@@ -1,5 +1,6 @@
 import type { Address } from '../../../runtime/index.ts';
 import { sameAddress, sample } from '../../../runtime/index.ts';
+import { isLatest, isWhole } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isOfMember } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
@@ -178,7 +179,7 @@ export class TableFetch {
    * nodes once more before it starts the network. @returns whether it does
    */
   asksAgainBeforeStart(): boolean {
-    const isServed = this.#own.hasCopy === true && this.#copy.isLatest;
+    const isServed = isWhole(this.#own.copy) && isLatest(this.#own.copy);
     if (!this.#hasSeenHolder || isServed) return false;
     this.#hasSeenHolder = false;
     this.#parts.syncAgain(this.#own.network);
@@ -195,8 +196,11 @@ export class TableFetch {
   }
 
   #gotTables(member: string): void {
-    if (this.#parts.state.attachments.peer(member, this.#own.network)?.keeps === 'old')
-      this.#copy.receivedOld();
+    if (
+      this.#parts.state.attachments.peer(member, this.#own.network)?.keeps === 'old' &&
+      !isLatest(this.#own.copy)
+    )
+      this.#copy.received(true);
   }
 
   #gotReadyTables(member: string): void {

@@ -4,6 +4,7 @@ import { CHANCE_MS } from '../../links/early-items.ts';
 import type { Links } from '../../links/links.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isJoining } from '../../replica/copy-state.ts';
 import type { Attachment } from '../../replica/peers/attachments.ts';
 import type { Callers } from './callers.ts';
 import type { Servers } from './servers.ts';
@@ -201,7 +202,7 @@ export class ServerPool {
 
   #isJoining(member: string): boolean {
     const { attachments, clock, localName } = this.#state;
-    if (member === localName) return attachments.joined(this.lane.network)?.readyAt === null;
+    if (member === localName) return isJoining(attachments.copyOf(this.lane.network));
     const isNew = (this.#newcomers.get(member) ?? -Infinity) > clock.now();
     return isNew || !attachments.isReady(this.lane.network, member);
   }

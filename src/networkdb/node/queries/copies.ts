@@ -1,6 +1,7 @@
 import type { Query } from '../../../memberlist/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isWhole } from '../../replica/copy-state.ts';
 import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isExpiring, isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
@@ -20,7 +21,7 @@ type Context = Uses<'attachments' | 'clock' | 'store'>;
 /** The lines of `tables` for the networks that this node is not on. One with only deletes has no tables. */
 export function* keptTableLines({ attachments, store }: Context): Generator<TableLine, void> {
   const whole = [...attachments.keptNetworks].filter(
-    (it) => attachments.own(it)?.hasCopy === true || attachments.holderCount(it) === 1,
+    (it) => isWhole(attachments.copyOf(it)) || attachments.holderCount(it) === 1,
   );
   const kept = whole
     .flatMap((it) => keyspacesFor(it, 'network'))

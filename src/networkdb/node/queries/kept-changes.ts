@@ -28,7 +28,7 @@ const LOOK_MS = 250;
 
 /** Whether this node keeps a network that has no member. */
 export function keepsIdle({ attachments }: Uses<'attachments'>, network: string): boolean {
-  return attachments.held(network)?.keeps !== undefined && attachments.memberCount(network) === 0;
+  return attachments.keptNetworks.has(network) && attachments.memberCount(network) === 0;
 }
 
 /** Yields the entries and then their changes, until the network gets a member or this node gives up its copy. */

@@ -1,5 +1,6 @@
 import type { PerNetwork } from '../../network-states.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import { distanceMs } from '../../replica/peers/distance.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { APART, apart, furthest } from '../../replica/peers/machines.ts';
@@ -122,7 +123,7 @@ export class KeeperWaits {
   /** Whether a keeper is still fetching what this node could give it. It may have a flush's writes, but serves no join. */
   lacksCopy(network: string, keeper: string): boolean {
     const { attachments } = this.#state;
-    return !attachments.isReady(network, keeper) && attachments.held(network)?.readyAt !== null;
+    return !attachments.isReady(network, keeper) && isReady(attachments.copyOf(network));
   }
 
   /** Call this when a flush begins. */

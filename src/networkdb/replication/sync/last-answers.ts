@@ -1,5 +1,6 @@
 import type { BulkSync as BulkSyncMessage } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isWhole } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 
 /*
@@ -26,7 +27,7 @@ export class LastAnswers {
     const { attachments } = this.#state;
     return networks
       .flatMap((network) => attachments.held(network) ?? [])
-      .filter(({ hasCopy, network }) => hasCopy !== true && attachments.isReady(network, peer));
+      .filter(({ copy, network }) => !isWhole(copy) && attachments.isReady(network, peer));
   }
 
   /** @param joins - what {@link copiesFrom} returned when the request was sent */

@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { memberOrigin } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isNameHeld, isSuspectedHere } from '../../replica/peers/membership.ts';
 
@@ -20,7 +21,7 @@ export function isNeedless(
 }
 
 export function wasLiveKeeper(own: OwnAttachment | undefined): boolean {
-  return own?.isUnwitnessed !== undefined;
+  return own !== undefined && memberOrigin(own.copy).keptAs !== undefined;
 }
 
 /**

@@ -2,6 +2,7 @@ import { StateError, Ticker } from '../../../runtime/index.ts';
 import type { GoBridge } from '../../go/index.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import type { Uses } from '../../replica/context.ts';
+import { isReady } from '../../replica/copy-state.ts';
 import { keyspacesOf } from '../../store/keyspaces.ts';
 import type { JoinKind, JoinResult, SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
@@ -188,8 +189,10 @@ export class SyncRounds {
   #awaitsRequest(network: string): boolean {
     const { state } = this.#parts;
     const [only, another] = otherHolders(state, network);
-    const isReady = state.attachments.held(network)?.readyAt !== null;
-    return isReady && only !== undefined && another === undefined && this.willAsk(network, only);
+    const copy = state.attachments.copyOf(network);
+    return (
+      isReady(copy) && only !== undefined && another === undefined && this.willAsk(network, only)
+    );
   }
 
   /**

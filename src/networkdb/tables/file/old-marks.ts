@@ -1,5 +1,6 @@
 import type { SavedCopy } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
+import { wasReady } from '../../replica/copy-state.ts';
 
 /* Writes and reads the marks of `replica/file-marks.ts`. A mark is written behind the entries that have changed it. */
 
@@ -41,7 +42,7 @@ export class OldMarks {
   read(marks: ReadonlyMap<string, SavedCopy>): void {
     const { attachments, replica } = this.#state;
     for (const network of replica.fileMarks.networks().union(marks))
-      if (attachments.held(network)?.hasBeenReady !== true)
+      if (!wasReady(attachments.copyOf(network)))
         replica.fileMarks.setDoubt(network, marks.get(network) ?? 0);
     this.rewritten([...marks]);
   }

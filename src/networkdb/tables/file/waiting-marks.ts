@@ -1,4 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
+import { lacksCopy } from '../../replica/copy-state.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 
@@ -13,7 +14,7 @@ import { keyspacesFor, networkOf } from '../../store/keyspaces.ts';
  * A crash at any byte therefore leaves either a whole copy or a mark. A file with damaged lines is no copy either.
  */
 
-type Context = Uses<'attachments' | 'replica' | 'store'>;
+type Context = Uses<'attachments' | 'store'>;
 
 /** The arrivals of copies, by network. Each has a number, because a network can be forgotten and arrive again. */
 export type Arrivals = ReadonlyMap<string, number>;
@@ -46,11 +47,12 @@ export class WaitingMarks {
 
   /** @param whole - the copies that need no mark, because the file is replaced in one step and will have them in full */
   isMarked({ keyspace }: Pick<StoredEntry, 'keyspace'>, whole?: Arrivals): boolean {
-    const { withoutCopy } = this.#state.replica;
-    if (withoutCopy.size === 0 && this.#unsaved.size === 0) return false;
     const network = networkOf(keyspace);
     const arrival = this.#unsaved.get(network);
-    return withoutCopy.has(network) || (arrival !== undefined && arrival !== whole?.get(network));
+    return (
+      lacksCopy(this.#state.attachments.copyOf(network)) ||
+      (arrival !== undefined && arrival !== whole?.get(network))
+    );
   }
 
   /** Notes that the file has these copies in full. @returns their networks */
@@ -79,15 +81,14 @@ export class WaitingMarks {
    * @param last - filled with whether each network's last entry so far is marked
    */
   read(network: string, isMarked: boolean, last: Map<string, boolean>): void {
-    const { attachments, replica, store } = this.#state;
-    if (!last.has(network) && attachments.held(network)?.hasCopy !== true) {
-      if (store.sizeOf(keyspacesFor(network, 'network')) === 0) replica.withoutCopy.add(network);
-    }
+    const { attachments, store } = this.#state;
+    if (!last.has(network) && store.sizeOf(keyspacesFor(network, 'network')) === 0)
+      attachments.changeCopy(network, { name: 'read', isSaved: false });
     last.set(network, isMarked);
   }
 
   readEnded(last: ReadonlyMap<string, boolean>): void {
     for (const [network, isMarked] of last)
-      if (!isMarked) this.#state.replica.withoutCopy.delete(network);
+      if (!isMarked) this.#state.attachments.changeCopy(network, { name: 'read', isSaved: true });
   }
 }

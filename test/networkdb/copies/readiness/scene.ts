@@ -4,6 +4,8 @@ import type { OwnAttachment } from '../../../../src/networkdb/replica/peers/atta
 import { LONE_MEMBER } from '../../../../src/networkdb/replica/peers/lone-member.ts';
 import type { JoinResult } from '../../../../src/networkdb/replication/sync/join-sync.ts';
 import type { BootstrapBlocker } from '../../../../src/cluster/index.ts';
+import type { CopyChange, CopyState } from '../../../../src/networkdb/replica/copy-state.ts';
+import { nextCopy } from '../../../../src/networkdb/replica/copy-state.ts';
 import { SeededRandom, Waiters } from '../../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../../src/simulator/index.ts';
 import { FileMarks } from '../../../../src/networkdb/replica/file-marks.ts';
@@ -33,8 +35,7 @@ export function scene() {
   };
   const attachmentTo = (network: string) => ({
     network,
-    readyAt: null as number | null,
-    hasBeenReady: false,
+    copy: { name: 'joining', worth: 'none', mark: undefined, origin: {} } as CopyState,
     isSynced: false,
     isLeaving: false,
     hasMetPeers: false,
@@ -93,10 +94,9 @@ export function scene() {
         holderCount: () => 1 + cluster.members.size,
         isHolder: (_: string, name: string) => cluster.members.has(name),
         isReady: (_: string, name: string) => cluster.members.get(name) === 'ready',
-        setReadyAt: (it: typeof own, readyAt: number | null) => {
-          it.readyAt = readyAt;
-          it.hasBeenReady ||= readyAt !== null;
-        },
+        copyOf: () => own.copy,
+        changeCopy: (it: typeof own, change: CopyChange) => (it.copy = nextCopy(it.copy, change)),
+        standingChanged: () => undefined,
         stampOwn: () => undefined,
       },
     },

@@ -18,7 +18,13 @@ export class IdleMember {
   /** Puts this member on a network, at Lamport time 1. */
   join(network: string): void {
     const { attachments, replica } = this.engine.state;
-    const sync = { isSynced: true, hasFetched: true, hasMetPeers: true, readyAt: 0, joinTime: 1 };
+    const sync = {
+      isSynced: true,
+      hasFetched: true,
+      hasMetPeers: true,
+      copy: { name: 'ready', since: 0, origin: {} } as const,
+      joinTime: 1,
+    };
     attachments.setOwn({ network, time: 1, isLeaving: false, expiresAt: 0, ...sync });
     replica.joinNetwork(network);
   }

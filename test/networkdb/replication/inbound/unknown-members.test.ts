@@ -80,7 +80,7 @@ test('in a large cluster, a ready node waits longer for a process that has just 
   const firstQuestionAt = (members: number, isReady: boolean, ageMs = 0): number => {
     const { node, unknown } = start();
     node.add(Array.from({ length: members - 2 }, (_, at) => `m${at}`));
-    if (!isReady) node.state.attachments.setReadyAt(node.state.attachments.own('prod')!, null);
+    if (!isReady) node.state.attachments.changeCopy('prod', { name: 'away' });
     node.list('a', { startedAt: node.clock.wallTime() - ageMs });
     unknown.listed('a', 'new');
     const at = node.run(2_100)[0]?.at ?? NaN;

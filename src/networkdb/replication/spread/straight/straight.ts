@@ -14,6 +14,7 @@ import {
 } from '../../../../codec/index.ts';
 import { utf8Length } from '../../../../runtime/index.ts';
 import type { Uses } from '../../../replica/context.ts';
+import { readySince } from '../../../replica/copy-state.ts';
 import type { EntryLocation } from '../../../store/entry.ts';
 import { networkOf } from '../../../store/keyspaces.ts';
 import type { Audience, Audiences } from '../audience.ts';
@@ -340,8 +341,10 @@ export class StraightPackets {
   #hasNewMember(keyspace: Keyspace): boolean {
     const { attachments, clock } = this.#state;
     const { grewAt, network } = this.#audiences.of(keyspace);
-    const { isSynced = false, readyAt } = attachments.held(network) ?? {};
-    return !isSynced || clock.now() - Math.max(grewAt, readyAt ?? -Infinity) < NEW_MEMBER_MS;
+    const { copy, isSynced = false } = attachments.held(network) ?? {};
+    return (
+      !isSynced || clock.now() - Math.max(grewAt, readySince(copy) ?? -Infinity) < NEW_MEMBER_MS
+    );
   }
 
   #holds(keyspace: Keyspace): boolean {
