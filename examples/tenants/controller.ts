@@ -15,9 +15,14 @@ function tablesOf(network: Network) {
 
 export type Tenant = ReturnType<typeof tablesOf> & { readonly network: Network };
 
+export type Controller = ReturnType<typeof openController>;
+
 export function openController(db: NetworkDB) {
+  const served = new Set<string>();
+
   /** Starts to serve a tenant, which may be new. Rejects if the tenant is released before this host has its policies. */
   async function serve(name: string): Promise<Tenant> {
+    served.add(name);
     // This resolves with the tenant's policies, wherever they are kept. So a missing policy was never set.
     const network = await db.joinNetwork(`tenant-${name}`);
     const tables = tablesOf(network);
@@ -27,7 +32,18 @@ export function openController(db: NetworkDB) {
 
   /** Stops serving a tenant. Its policies stay on two hosts. */
   function release(name: string): void {
+    served.delete(name);
     db.network(`tenant-${name}`)?.leave();
+  }
+
+  /** Does some work on a tenant's tables, also if this host does not serve it. */
+  async function visit<T>(name: string, work: (tenant: Tenant) => Promise<T>): Promise<T> {
+    try {
+      const network = await db.joinNetwork(`tenant-${name}`);
+      return await work({ ...tablesOf(network), network });
+    } finally {
+      if (!served.has(name)) release(name);
+    }
   }
 
   /** Removes a tenant for good. Release it on all other hosts first. */
@@ -36,8 +52,9 @@ export function openController(db: NetworkDB) {
     // Without the deletes, the leave would warn that it drops the last copy.
     for (const key of policies.keys()) policies.delete(key);
     await network.flush();
+    served.delete(name);
     network.leave({ forget: true });
   }
 
-  return { serve, release, remove };
+  return { serve, release, visit, remove };
 }

@@ -204,8 +204,14 @@ slow('the feature flag service is not ready before it has the flags', NEEDS_UNIX
   await late.hears(/^ready \d+\n[^]*dark-mode is true/m);
 });
 
-slow("a tenant's policies outlast a move and a deploy, but not its removal", async (t) => {
-  const { code, said } = await new Program(t, 'tenants').ended();
-  assert.equal(code, 0, said);
-  assert.match(said, /^acme has moved.* deny\na deploy .* deny\na new tenant .* allow\n$/);
-});
+slow(
+  "a tenant's policies outlast a move, a mistake and a deploy, but not its removal",
+  async (t) => {
+    const { code, said } = await new Program(t, 'tenants').ended();
+    assert.equal(code, 0, said);
+    assert.match(
+      said,
+      /^acme has moved.* deny\na backup .* deny\na deploy .* deny\na new tenant .* allow\n$/,
+    );
+  },
+);

@@ -74,6 +74,7 @@ const ROWS: Record<string, Row> = {
       [[[], [], [], []], 'kept'],
     );
   },
+  'NetworkDB.import(source)': refused(({ db }) => db.import([], { prune: true })),
   'FlushOptions.tables': refused(({ here }) => here.flush({ tables: [] })),
   'Network.watchOwned(keys)': async ({ here }) => {
     const { value } = await here.watchOwned([]).next();

@@ -62,6 +62,14 @@ export const REAL_CALLS: Record<string, () => Promise<unknown>> = {
     await network.ready();
     await db.stop(() => undefined);
   },
+  'NetworkDB.import': alone(async (network, db) => {
+    // More than one turn of the event loop reads.
+    const table = network.table('t', utf8(), { lifetime: 'network' });
+    for (let count = 0; count < 1_000; count += 1) table.set(`${count}`, 'x'.repeat(100));
+    const pieces = db.export();
+    table.delete('0');
+    assert.equal((await db.import(pieces)).created, 1);
+  }),
   'LocalNode.caughtUp': alone(async ({ name, node }) => {
     assert.equal(await node.caughtUp(name), false);
   }),

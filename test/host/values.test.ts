@@ -198,6 +198,7 @@ const EXCEPTIONS = {
   'these are the methods of Table, with other types':
     'SchemaTable.create(value) SchemaTable.update(value) SchemaTable.set(value)',
   'contextOf() only looks the object up': 'ChannelMessage.message',
+  'it is read like a stream, until the promise settles': 'NetworkDB.import(source)',
   'Keyv passes text': 'NetworkStore.set(value)',
   'nothing is kept or sent':
     'FeedIterator.throw(reason) GossipError.[Symbol.hasInstance](value) RingKeys.remove(key) TableCodec.* Trace.addPacket(bytes)',

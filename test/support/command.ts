@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 
 import { readBackup } from '../../src/tools/cli/import-export/backup.ts';
-import type { NumberedEntry } from '../../src/tools/cli/import-export/export-format.ts';
+import type { NumberedEntry } from '../../src/networkdb/node/backups/export-format.ts';
 import { run } from '../../src/tools/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';

@@ -1,5 +1,4 @@
-/** A value as answers and exports hold it: text, or bytes that are not UTF-8. */
-export type Value = string | { readonly hex: string };
+import type { Value } from '../../networkdb/index.ts';
 
 /** One change of a lasting entry. A value of null deletes it. */
 export interface Change {
@@ -7,7 +6,7 @@ export interface Change {
   readonly key: string;
   readonly value: Value | null;
   /** Milliseconds since 1970, in a table whose entries expire. */
-  readonly expiresAt?: number;
+  readonly expiresAt?: number | undefined;
   /** In place of `expiresAt`: counts by the member's clock, since this machine's may be wrong. */
   readonly ttlMs?: number;
   /** The time of a version that it must beat. With this, it is written even if it changes nothing on the acting member. */

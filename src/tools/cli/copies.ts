@@ -1,18 +1,22 @@
-import type { CopyLine, SumLine } from '../../networkdb/index.ts';
-import type { Answered } from '../survey/index.ts';
+import type { CopyLine, SumLine, Value } from '../../networkdb/index.ts';
+import type { Answered, Received } from '../survey/index.ts';
 import { collect, field, groupBy, linesOf, mapSome } from '../survey/index.ts';
-import type { Value } from './change.ts';
 import type { Cluster } from './connect.ts';
 import type { Scratch } from './spool.ts';
-import { byKey, paired, Spool } from './spool.ts';
+import { byKey, compareNames, paired, Spool } from './spool.ts';
+import { tableByTable } from './v3/table-by-table.ts';
 
 /*
  * Any one member may be behind, so commands that back up or change a table merge the copies of all.
  * Of members whose checksums are equal, only one is read, and another takes its place if that fails.
+ *
+ * A copy shows one moment, so it has all of a batch or nothing. The newest versions of several such copies have that
+ * property too, but the first half of a copy does not. So a copy that breaks off is dropped.
  */
 
 /** What the members hold of one key. */
 export interface Merged {
+  readonly table: string;
   readonly key: string;
   /** The newest version. Its value is null if it is a delete. */
   readonly newest: Version;
@@ -31,9 +35,9 @@ export interface Version {
   readonly expiresAt?: number;
 }
 
-/** A table as all members together hold it. */
+/** A table, or a whole network, as all members together hold it. */
 export interface MergedTable {
-  /** In the order of `byKey`. Read them once, to the end, which frees their temporary files. */
+  /** By table, and then in the order of `byKey`. Read them once, to the end, which frees their temporary files. */
   readonly keys: Iterable<Merged>;
   /** The members whose copies were read. */
   readonly sources: readonly string[];
@@ -47,10 +51,10 @@ export interface MergedTable {
   close(): void;
 }
 
-/** A lasting table, or one key of it. */
+/** The lasting tables of a network, one of them, or one key of that. */
 export interface CopyScope {
   readonly network: string;
-  readonly table: string;
+  readonly table?: string;
   readonly key?: string;
   /** Whether the network has no member, so that its keepers are asked. */
   readonly isKept?: true;
@@ -60,6 +64,7 @@ type Client = Cluster['client'];
 
 /** A key while the copies are merged. */
 interface Merging {
+  readonly table: string;
   readonly key: string;
   readonly newest: Version;
   /** The newest version with a value, if `newest` is a delete. */
@@ -76,51 +81,67 @@ type Holders = readonly [Holder, ...Holder[]];
 interface Holder {
   readonly member: Answered;
   readonly joinTime?: number | undefined;
+  /** The parts in which it gives its copy. */
+  readonly scopes: readonly CopyScope[];
 }
 
-type KeyedVersion = Version & { readonly key: string };
+type KeyedVersion = Version & { readonly table: string; readonly key: string };
 
-/** Merges the copies of a lasting table. @param members - those on the network, the preferred one first */
+/**
+ * Merges the members' copies.
+ *
+ * @param members - those on the network, the preferred one first
+ * @param tables - for a whole network, the names of its tables, which members of 3.0 need
+ */
 export async function mergeCopies(
   { client, scratch }: { readonly client: Client; readonly scratch: Scratch },
   members: readonly Answered[],
   place: CopyScope,
+  tables: readonly string[] = [],
 ): Promise<MergedTable> {
   const doubts: string[] = [];
   const sources: string[] = [];
   const unread: Answered[] = [];
-  const read = async ({ member, joinTime }: Holder, copy: Spool<KeyedVersion>): Promise<void> => {
+  const read = async (
+    { member, joinTime, scopes }: Holder,
+    copy: Spool<KeyedVersion>,
+  ): Promise<void> => {
     const { name, via } = member;
-    const query = { ask: 'copy', ...place, ...(joinTime !== undefined && { joinTime }) };
-    for await (const line of linesOf<CopyLine>(client.ask(via, query, LONGEST_MS)))
-      if (typeof line.key === 'string') copy.add(line as never);
+    for (const scope of scopes) {
+      const query = { ask: 'copy', ...scope, ...(joinTime !== undefined && { joinTime }) };
+      for await (const line of linesOf<CopyLine>(client.ask(via, query, LONGEST_MS))) {
+        const { table = scope.table, key, time, owner, value, expiresAt } = line;
+        if (typeof key === 'string')
+          copy.add({ table, key, time, owner, value, expiresAt } as never);
+      }
+    }
     sources.push(name);
   };
   const doubt = (member: Answered, error: unknown): void => {
     unread.push(member);
     doubts.push(`the copy of ${member.name} could not be read: ${(error as Error).message}`);
   };
-  const readAny = async ([first, ...rest]: Holders): Promise<Spool<KeyedVersion>> => {
-    const copy = new Spool<KeyedVersion>(scratch, byKey);
+  const readAny = async ([first, ...rest]: Holders): Promise<Spool<KeyedVersion> | null> => {
+    const copy = new Spool<KeyedVersion>(scratch, byTableAndKey);
     try {
       await read(first, copy);
+      return copy;
     } catch (error) {
+      copy.close();
       const [next, ...others] = rest;
-      if (next !== undefined) {
-        copy.close();
-        return readAny([next, ...others]);
-      }
+      if (next !== undefined) return readAny([next, ...others]);
       doubt(first.member, error);
+      return null;
     }
-    return copy;
   };
   let merged: Iterable<Merging> = [];
   let open: { close(): void } | undefined;
-  for (const [at, holders] of (await distinct(client, members, place, doubt)).entries()) {
+  for (const holders of await distinct(client, members, place, tables, doubt)) {
     const copy = await readAny(holders);
+    if (copy === null) continue;
     merged = withCopy(merged, closing(copy));
     // Merging at once keeps the temporary files at three copies, however many members differ.
-    const spool = at > 0 ? spooled(merged, scratch) : undefined;
+    const spool = sources.length > 1 ? spooled(merged, scratch) : undefined;
     if (spool !== undefined) merged = closing(spool);
     open = spool ?? copy;
   }
@@ -136,11 +157,15 @@ export async function mergeCopies(
   };
 }
 
+function byTableAndKey(a: Pick<Merged, 'table' | 'key'>, b: Pick<Merged, 'table' | 'key'>): number {
+  return compareNames(a.table, b.table) || byKey(a, b);
+}
+
 function* withCopy(
   merged: Iterable<Merging>,
   copy: Iterable<KeyedVersion>,
 ): Generator<Merging, void> {
-  for (const [known, version] of paired(merged, copy)) {
+  for (const [known, version] of paired(merged, copy, byTableAndKey)) {
     if (version === undefined) {
       yield known as Merging;
       continue;
@@ -148,6 +173,7 @@ function* withCopy(
     const isSame = known !== undefined && isEqual(known.newest, version);
     const [newest, live] = [newerOf(known?.newest ?? null, version), known ? liveOf(known) : null];
     yield {
+      table: version.table,
       key: version.key,
       newest,
       older: newest.value !== null ? null : version.value === null ? live : newerOf(live, version),
@@ -159,8 +185,8 @@ function* withCopy(
 
 function* finished(merged: Iterable<Merging>, allCopies: number): Generator<Merged, void> {
   for (const one of merged) {
-    const { key, newest, isDisputed, copies } = one;
-    yield { key, newest, live: liveOf(one), isDisputed: isDisputed || copies < allCopies };
+    const { table, key, newest, isDisputed, copies } = one;
+    yield { table, key, newest, live: liveOf(one), isDisputed: isDisputed || copies < allCopies };
   }
 }
 
@@ -184,16 +210,21 @@ async function distinct(
   client: Client,
   members: readonly Answered[],
   place: CopyScope,
+  tables: readonly string[],
   doubt: (member: Answered, error: unknown) => void,
 ): Promise<Holders[]> {
   const sums = new Map<Answered, Holder & { readonly sum: string }>();
   await mapSome(members, WIDTH, async (member) => {
+    const sumOf = async (scope: CopyScope): Promise<Received<SumLine> | undefined> =>
+      (await collect<SumLine>(client.ask(member.via, { ask: 'copySum', ...scope }, SUM_MS)))[0];
     try {
-      const [line] = await collect<SumLine>(
-        client.ask(member.via, { ask: 'copySum', ...place }, SUM_MS),
-      );
+      const line = await sumOf(place);
       const joinTime = field.optional(field.number)(line?.joinTime) ?? undefined;
-      sums.set(member, { member, sum: field.text(line?.sum), joinTime });
+      const { sum, scopes } =
+        place.table === undefined && line?.isOfNetwork !== true
+          ? await tableByTable(place, tables, sumOf)
+          : { sum: field.text(line?.sum), scopes: [place] };
+      sums.set(member, { member, sum, joinTime, scopes });
     } catch (error) {
       doubt(member, error);
     }

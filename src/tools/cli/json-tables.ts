@@ -1,9 +1,9 @@
+import type { Value } from '../../networkdb/index.ts';
 import type { Actor } from './actors.ts';
-import type { Value } from './change.ts';
 
 /*
  * Members skip a value that they cannot decode, so text in a table of JSON acts like a delete. Unless the
- * members say that they can read such text, the command refuses it if the table's first entries are JSON.
+ * members say that they can read such text, `set` refuses it if the table's first entries are JSON.
  */
 
 /** What the first entries of a table look like. */

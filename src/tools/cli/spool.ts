@@ -179,14 +179,15 @@ export function byKey(a: Keyed, b: Keyed): number {
   return compareNames(a.key, b.key);
 }
 
-/** Pairs the items of two lists that are sorted by key. One side is undefined where it lacks the key. */
+/** Pairs the items of two lists that are sorted by `compare`. One side is undefined where it lacks the key. */
 export function* paired<A extends Keyed, B extends Keyed>(
   left: Iterable<A>,
   right: Iterable<B>,
+  compare: (a: A, b: B) => number = byKey,
 ): Generator<[A | undefined, B | undefined], void> {
   const [a, b] = [new Cursor(left), new Cursor(right)];
   while (a.head !== undefined || b.head !== undefined) {
-    const order = a.head === undefined ? 1 : b.head === undefined ? -1 : byKey(a.head, b.head);
+    const order = a.head === undefined ? 1 : b.head === undefined ? -1 : compare(a.head, b.head);
     yield [order <= 0 ? a.take() : undefined, order >= 0 ? b.take() : undefined];
   }
 }

@@ -6,7 +6,7 @@ import {
   ExportReader,
   FIRST_LINE,
   LAST_LINE,
-} from '../../../src/tools/cli/import-export/export-format.ts';
+} from '../../../src/networkdb/node/backups/export-format.ts';
 import { parseSettings, settingsText } from '../../../src/tools/cli/import-export/settings-file.ts';
 import { LineReader } from '../../../src/memberlist/delegates/query.ts';
 import { CodecError, utf8 } from '../../../src/runtime/index.ts';

@@ -4,7 +4,7 @@ import {
   entryLine,
   FIRST_LINE,
   LAST_LINE,
-} from '../../../src/tools/cli/import-export/export-format.ts';
+} from '../../../src/networkdb/node/backups/export-format.ts';
 import { toHex } from '../../../src/codec/index.ts';
 import type { MemberQueries } from '../../../src/cluster/index.ts';
 import type { AnswerLine } from '../../../src/memberlist/index.ts';

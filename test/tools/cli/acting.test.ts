@@ -109,16 +109,14 @@ slow('an empty table keeps the kind with which any member has opened it', async 
   await shop.close();
 });
 
-slow('import refuses text in a table of JSON, unless it is meant', async () => {
+slow('import refuses a value that the members cannot read, unless it is meant', async () => {
   const shop = await Shop.of(1);
   shop.flags(1).set('checkout', true);
   const input = fileOf(flag('checkout', 'False'));
   const { exitCode, told } = await shop.run(['import', 'backup'], { input });
   assert.deepEqual([exitCode, shop.flags(1).get('checkout')], [2, true]);
   assert.match(told.join(), /line 2: .* not valid JSON/);
-  const sure = ['import', 'backup', '--yes'];
-  assert.match((await shop.run(sure, { input })).told.join(), /line 2: the table holds JSON/);
-  assert.equal((await shop.run([...sure, '--text'], { input })).exitCode, 0);
+  assert.equal((await shop.run(['import', 'backup', '--yes'], { input })).exitCode, 0);
   await shop.close();
 });
 

@@ -7,7 +7,7 @@ import {
   entryLine,
   FIRST_LINE,
   LAST_LINE,
-} from '../../../src/tools/cli/import-export/export-format.ts';
+} from '../../../src/networkdb/node/backups/export-format.ts';
 import { slow } from '../../support/slow.ts';
 
 const MIB = 2 ** 20;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 
-import { FIRST_LINE, LAST_LINE } from '../../../src/tools/cli/import-export/export-format.ts';
+import { FIRST_LINE, LAST_LINE } from '../../../src/networkdb/node/backups/export-format.ts';
 import { json } from '../../../src/index.ts';
 import { readExport } from '../../support/command.ts';
 import { Shop } from '../../support/shop.ts';

@@ -6,14 +6,16 @@ import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isExpiring, isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
+import type { EntryStore, FrozenTable } from '../../store/store.ts';
+import { compareText } from '../../store/text-order.ts';
 import { valueText } from '../../tables/file/tables-file-text.ts';
 import type { CopyLine, SumLine, TableLine } from './lines.ts';
 import { walk } from './walk.ts';
 
 /*
- * Gives an operator's tool this member's copy of a lasting table, or of one key. The copy includes each entry's
- * version, and the deleted keys, so that the tool can merge the copies of several members. With `isKept`, it is
- * the copy of a network that this member is not on.
+ * Gives an operator's tool this member's copy of a network's lasting tables, of one table, or of one key. The copy shows
+ * one moment. It includes each entry's version, and the deleted keys, so that the tool can merge the copies of several
+ * members. With `isKept`, it is the copy of a network that this member is not on.
  */
 
 type Context = Uses<'attachments' | 'clock' | 'store'>;
@@ -39,9 +41,10 @@ export function* keptTableLines({ attachments, store }: Context): Generator<Tabl
 export function* copyLines(state: Context, query: Query): Generator<CopyLine, void> {
   for (const entry of storedIn(state, query)) {
     const { key, time, owner, deadline } = entry;
+    const table = query['table'] === undefined ? entry.table : undefined;
     yield entry.isLive
-      ? { key, time, owner, value: valueText(payloadOf(entry)), expiresAt: deadline }
-      : { key, time, owner, value: null };
+      ? { table, key, time, owner, value: valueText(payloadOf(entry)), expiresAt: deadline }
+      : { table, key, time, owner, value: null };
   }
 }
 
@@ -57,7 +60,10 @@ export async function copyChecksumLines(
     addChecksum(sum, entry);
     return true;
   });
-  return [{ sum: `${sum.hashA}/${sum.hashB}`, ...(own && { joinTime: own.joinTime }) }];
+  const isOfNetwork = query['table'] === undefined;
+  return [
+    { sum: `${sum.hashA}/${sum.hashB}`, isOfNetwork, ...(own && { joinTime: own.joinTime }) },
+  ];
 }
 
 /**
@@ -91,13 +97,18 @@ function* snapshotOf(
   { store }: Context,
   { network, table, key }: Query,
 ): Generator<StoredEntry, void> {
-  const keyspaces = keyspacesFor(String(network), 'network');
   if (typeof key === 'string') {
+    const keyspaces = keyspacesFor(String(network), 'network');
     yield* keyspaces.flatMap((keyspace) => store.get(keyspace, String(table), key) ?? []);
     return;
   }
-  const tables = keyspaces.flatMap((keyspace) =>
-    store.snapshot({ keyspace, table: String(table) }),
-  );
-  for (const { entries } of tables) yield* entries.range();
+  const only = typeof table === 'string' ? table : undefined;
+  for (const { entries } of lastingTables(store, String(network), only)) yield* entries.range();
+}
+
+/** A snapshot of the lasting tables of a network, or of one of them, sorted by name. */
+export function lastingTables(store: EntryStore, network: string, table?: string): FrozenTable[] {
+  return keyspacesFor(network, 'network')
+    .flatMap((keyspace) => store.snapshot({ keyspace, table }))
+    .sort((a, b) => compareText(a.table, b.table));
 }

@@ -1,8 +1,9 @@
 import type { Clock } from '../../../runtime/index.ts';
 
-interface Pace {
+/** How long work yields to the event loop, and what ends it. */
+export interface Pace {
   readonly clock: Clock;
-  readonly signal: AbortSignal;
+  readonly signal: AbortSignal | undefined;
   /** How many items are visited even if the turn has no time to spare. */
   readonly itemsPerTurn?: number;
 }
@@ -22,10 +23,15 @@ export async function walk<T>(
   for (const item of items) {
     if (!visit(item)) return;
     count += 1;
-    if (count % itemsPerTurn > 0 || clock.hasSpareTime?.() === true) continue;
-    await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
-    signal.throwIfAborted();
+    if (count % itemsPerTurn === 0) await giveWay({ clock, signal });
   }
+}
+
+/** Yields to the event loop, unless this turn has time to spare. @throws the signal's reason */
+export async function giveWay({ clock, signal }: Pace): Promise<void> {
+  if (clock.hasSpareTime?.() !== true)
+    await new Promise<void>((resolve) => clock.afterPendingInput(resolve));
+  signal?.throwIfAborted();
 }
 
 const ITEMS_PER_TURN = 500;

@@ -1,5 +1,5 @@
+import type { Value } from '../../../networkdb/index.ts';
 import { answeredOf, countTables, field, queryNotes } from '../../survey/index.ts';
-import type { Value } from '../change.ts';
 import type { Column } from '../columns.ts';
 import type { Command, CommandContext } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';

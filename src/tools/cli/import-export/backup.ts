@@ -1,7 +1,5 @@
-import { decodePieces, splitLines } from '../../../runtime/index.ts';
-import type { NumberedEntry } from './export-format.ts';
-import { ExportReader } from './export-format.ts';
-import { isJson } from '../json-tables.ts';
+import type { NumberedEntry } from '../../../networkdb/index.ts';
+import { checkSameKind, ExportReader } from '../../../networkdb/index.ts';
 import { isRegistryTable } from '../registry-tables.ts';
 import type { Scratch } from '../spool.ts';
 import { compareNames, Spool } from '../spool.ts';
@@ -10,8 +8,6 @@ import { compareNames, Spool } from '../spool.ts';
 export interface BackupTable {
   /** Its first entry, without the value. Only an empty file of settings has a table without one. */
   readonly first?: NumberedEntry;
-  /** Its first entry whose value is text but not JSON, likewise. */
-  notJson?: NumberedEntry;
 }
 
 /** The entries that one note is about. */
@@ -26,6 +22,8 @@ export interface Backup {
   readonly entries: Spool<NumberedEntry>;
   /** By network and name. */
   readonly tables: ReadonlyMap<string, ReadonlyMap<string, BackupTable>>;
+  /** The file says nothing about the keys that do not start with this. */
+  readonly prefix: string;
   /** The stray entries of the registry's tables, which must not be restored. */
   readonly skipped: Tally | null;
   /** The entries whose keys start or end with a space. */
@@ -55,10 +53,9 @@ export async function readBackup(
   let padded: Tally | null = null;
   let tableCount = 0;
   try {
-    for await (const { ended, rest } of splitLines(decodePieces(chunks))) {
-      for (const part of ended) {
-        const entry = reader.read(part);
-        if (entry === null || (only ?? entry.network) !== entry.network) continue;
+    for await (const some of reader.entries(chunks)) {
+      for (const entry of some) {
+        if ((only ?? entry.network) !== entry.network) continue;
         if (isRegistryTable(entry.table)) {
           skipped = tallied(skipped, entry);
           continue;
@@ -72,15 +69,13 @@ export async function readBackup(
         isAscending &&= last === undefined || byPlace(last, entry) < 0;
         last = entry;
       }
-      reader.add(rest);
     }
-    reader.end();
     if (!isAscending) refuseRepeats(entries);
   } catch (error) {
     entries.close();
     throw error;
   }
-  return { entries, tables, skipped, padded };
+  return { entries, tables, prefix: reader.prefix, skipped, padded };
 }
 
 /** Whether a key starts or ends with a space, which is easy to type and hard to see. */
@@ -96,15 +91,11 @@ export function tallied(tally: Tally | null, entry: NumberedEntry): Tally {
 
 /** @returns whether the table is new */
 function noteTable(tables: Map<string, Map<string, BackupTable>>, entry: NumberedEntry): boolean {
-  const named = tables.get(entry.network) ?? new Map<string, BackupTable>();
-  const isNew = !named.has(entry.table);
-  const table = named.get(entry.table) ?? { first: { ...entry, value: '' } };
-  tables.set(entry.network, named.set(entry.table, table));
-  if ('expiresAt' in entry !== 'expiresAt' in (table.first ?? entry))
-    throw new SyntaxError(`line ${entry.line}: all entries of a table have "expiresAt", or none`);
-  if (table.notJson === undefined && typeof entry.value === 'string' && !isJson(entry.value))
-    table.notJson = { ...entry, value: '' };
-  return isNew;
+  const named = tables.getOrInsertComputed(entry.network, () => new Map());
+  const first = named.get(entry.table)?.first;
+  if (first === undefined) named.set(entry.table, { first: { ...entry, value: '' } });
+  else checkSameKind(first, entry);
+  return first === undefined;
 }
 
 function refuseRepeats(entries: Iterable<NumberedEntry>): void {

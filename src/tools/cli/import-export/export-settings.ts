@@ -1,7 +1,7 @@
+import { compactOf } from '../../../networkdb/index.ts';
 import { counted, named } from '../../survey/index.ts';
 import type { Actor } from '../actors.ts';
 import type { CommandContext } from '../command.ts';
-import { compactOf } from './exact-json.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { isJson } from '../json-tables.ts';
 import { tellNotes } from '../output.ts';

@@ -1,10 +1,10 @@
+import { NoBackup } from '../../../networkdb/index.ts';
 import type { Survey } from '../../survey/index.ts';
 import { counted } from '../../survey/index.ts';
 import { Actor, ONE_GROUP } from '../actors.ts';
 import type { Backup, Tally } from './backup.ts';
 import { readBackup } from './backup.ts';
 import type { CommandContext } from '../command.ts';
-import { NoBackup } from './export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { backupOfSettings } from './import-settings.ts';
 import type { Options } from '../options.ts';

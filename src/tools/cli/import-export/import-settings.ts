@@ -1,10 +1,10 @@
+import type { NumberedEntry } from '../../../networkdb/index.ts';
+import { compactOf } from '../../../networkdb/index.ts';
 import { counted } from '../../survey/index.ts';
 import type { Actor } from '../actors.ts';
 import type { Backup, Tally } from './backup.ts';
 import { isPadded, tallied } from './backup.ts';
 import type { CommandContext } from '../command.ts';
-import { compactOf } from './exact-json.ts';
-import type { NumberedEntry } from './export-format.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { ttlMsOf } from '../options.ts';
 import { tellNotes } from '../output.ts';
@@ -58,7 +58,13 @@ export async function backupOfSettings(
     }
     if (hasGuessed) tellNotes(terminal, [GUESS]);
     const tables = new Map([[name, first === undefined ? {} : { first }]]);
-    return { entries, tables: new Map([[actor.network, tables]]), skipped: null, padded };
+    return {
+      entries,
+      tables: new Map([[actor.network, tables]]),
+      prefix: '',
+      skipped: null,
+      padded,
+    };
   } finally {
     table.close();
   }

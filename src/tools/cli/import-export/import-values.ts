@@ -1,6 +1,5 @@
 import { counted } from '../../survey/index.ts';
 import type { Actor } from '../actors.ts';
-import { isJson } from '../json-tables.ts';
 import type { Judged, Objection } from '../judges.ts';
 import { adviceOn, excusedText, objectionText } from '../judges.ts';
 
@@ -29,8 +28,6 @@ interface Named {
 export class ImportValues {
   /** The tables that no member could judge. */
   readonly unjudged: Set<string> = new Set();
-  /** The tables that get text which is not JSON, and which the members are not known to read. */
-  readonly withDoubtfulText: Set<string> = new Set();
   readonly #actor: Actor;
   readonly #refused: Tally = { named: [], count: 0 };
   /** Unchanged values that no program has failed to read. They may belong to a service that does not run just now. */
@@ -55,12 +52,10 @@ export class ImportValues {
     const changes = batch.filter(({ value }) => value !== null);
     const rulings = await this.#actor.judges.judge(changes, asksAll);
     for (const [at, change] of changes.entries()) {
-      const { table, value, isUnchanged = false } = change;
+      const { table, isUnchanged = false } = change;
       const { verdict = 'unjudged', excused = [] } = rulings[at] ?? {};
       if (excused.length > 0 && !isUnchanged) this.#addExcusal(change, excused);
       if (verdict === 'readable') continue;
-      if (!this.withDoubtfulText.has(table) && typeof value === 'string' && !isJson(value))
-        this.withDoubtfulText.add(table);
       if (verdict === 'unjudged') this.unjudged.add(table);
       else if (verdict.isUnchecked) this.#unchecked ??= { change, objection: verdict };
       else {

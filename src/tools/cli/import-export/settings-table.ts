@@ -1,6 +1,6 @@
+import type { Value } from '../../../networkdb/index.ts';
 import { NOT_VALID_JSON } from '../../../networkdb/index.ts';
 import type { Actor } from '../actors.ts';
-import type { Value } from '../change.ts';
 import type { Merged } from '../copies.ts';
 import { isJson } from '../json-tables.ts';
 import type { Scratch } from '../spool.ts';
