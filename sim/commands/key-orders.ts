@@ -10,16 +10,15 @@ export const keyOrders: Command = {
   summary: 'checks a change of key in every order of steps, rotations, restarts and lost messages',
   help: `  --members N     members of the cluster, 2 or 3; default 2
   --depth N       most events between the operator's steps, default 4
-  --mixed         one of the members runs release 2.0
 
 Each further event takes about five times as long.
 `,
-  options: { members: { type: 'string' }, depth: { type: 'string' }, mixed: { type: 'boolean' } },
+  options: { members: { type: 'string' }, depth: { type: 'string' } },
   run: async (values) => {
     const members = numberOf(values, 'members', 2, { min: 2, max: 3 });
     const depth = numberOf(values, 'depth', 4, { min: 0, max: 12 });
     let hasFailed = false;
-    const search = { members, depth, withRelease2: values['mixed'] === true };
+    const search = { members, depth };
     for (const way of [...WAYS, 'visits'] as const) {
       // The visitor is one of the members.
       const { failures, states } =

@@ -34,8 +34,6 @@ export interface Search {
   readonly members: number;
   readonly depth: number;
   readonly rules?: Rules;
-  /** Whether one of the members runs release 2.0. */
-  readonly withRelease2?: boolean;
 }
 
 /** An order of events that breaks an invariant. */
@@ -72,8 +70,8 @@ interface Space {
 }
 
 /** Searches the orders of the three steps. */
-export function searchKeyOrders({ depth, members, rules, way, withRelease2 }: Search): Findings {
-  const start = new Model(way, members, rules, withRelease2);
+export function searchKeyOrders({ depth, members, rules, way }: Search): Findings {
+  const start = new Model(way, members, rules);
   const space = { freeEvents: stepsIn, events: eventsOf, check: checkAtRest };
   return explore(start, [['start', () => null]], depth, space);
 }

@@ -14,16 +14,11 @@ import { eventsOf, explore } from './search.ts';
  */
 
 /** Runs one search for each list and each history of rotations. */
-export function searchVisits({
-  depth,
-  members,
-  rules,
-  withRelease2,
-}: Omit<Search, 'way'>): Findings {
+export function searchVisits({ depth, members, rules }: Omit<Search, 'way'>): Findings {
   const roots = listsOf([OLD, NEW, GIVEN])
     .filter((list) => list.some((key) => key !== OLD))
     .flatMap((list) => [false, true].map((rotatesAgain) => visit(list, rotatesAgain)));
-  const start = new Model('environment', members, rules, withRelease2);
+  const start = new Model('environment', members, rules);
   return explore(start, roots, depth, {
     freeEvents: () => [],
     events: eventsOf,

@@ -118,23 +118,8 @@ export interface InitiatedStream {
 /** Both directions of a stream for the side that accepted it. */
 export interface AcceptedStream {
   readonly request: StreamOpener;
-  /** Use only after opening the request. The default wire seals the reply the same way as the request. */
+  /** Use only after opening the request. */
   readonly reply: StreamSealer;
-  /**
-   * Returns the complete reply to a rejected request. On the default wire it is sealed if the request
-   * was opened; otherwise it is at most a hint.
-   */
-  refuse(error: ErrorMessage): Uint8Array[];
-}
-
-/** Frames and seals streams. */
-export interface StreamEnvelope {
-  /**
-   * Starts the dialler's side of a stream.
-   *
-   * @param readsBrotli - whether the acceptor has said that it reads Brotli frames. The memberlist wire has none
-   */
-  initiate(readsBrotli?: boolean): InitiatedStream;
-  /** Starts the acceptor's side of a stream. */
-  accept(): AcceptedStream;
+  /** Returns the complete reply to a rejected request. */
+  readonly refuse: (error: ErrorMessage) => Uint8Array[];
 }

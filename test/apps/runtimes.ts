@@ -8,6 +8,7 @@ import { EtcdServer } from '../support/etcd/etcd-server.ts';
 import { mainJobBlocks, usesClients } from '../support/repo/main-job.ts';
 import { App, LIMIT_MS } from './app.ts';
 
+const BROTLI_MODULE = import.meta.resolve('../../src/codec/protobuf-wire/brotli.ts');
 const RUNTIMES = {
   Node: [process.execPath],
   Bun: ['@oven/bun-linux-x64/bin/bun'],
@@ -32,7 +33,10 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
     await t.test(`every entry point works on ${name}`, async () => {
       const command = commandOf(runtime);
       assert.match(await app.run([...command, 'smoke.mjs'], env), /every entry point works/);
-      assert.match(await app.run([...command, 'large-table.mjs']), /a large table works/);
+      assert.match(
+        await app.run([...command, 'large-table.mjs'], { BROTLI_MODULE }),
+        /a large table works/,
+      );
       assert.match(await app.run([...command, CLI, '--version']), /^\d+\.\d+\.\d+/);
     });
   }

@@ -1,12 +1,9 @@
-import type {
-  StreamEnvelopeOptions,
-  EntropySource,
-  Wire,
-  WireName,
-} from '../../src/codec/index.ts';
-import { createWire, Keyring, NoiseStreams, wireKeyLengths } from '../../src/codec/index.ts';
+import type { StreamEnvelopeOptions, EntropySource, WireName } from '../../src/codec/index.ts';
+import { Keyring, NoiseStreams, wireKeyLengths } from '../../src/codec/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { seededEntropy } from '../../src/simulator/index.ts';
+import type { WireWithStreams } from '../../testkit/streams.ts';
+import { wireWithStreams } from '../../testkit/streams.ts';
 import { utf8 } from './samples.ts';
 
 /** Codec settings for one end of a connection. */
@@ -21,8 +18,8 @@ export interface WireSide {
 }
 
 /** Creates a node's codec with deterministic entropy. */
-export function wireOf(side: WireSide = {}): Wire {
-  return createWire(side.wire ?? 'protobuf', envelopeOf(side));
+export function wireOf(side: WireSide = {}): WireWithStreams {
+  return wireWithStreams(side.wire ?? 'protobuf', envelopeOf(side));
 }
 
 /** The streams of one side, with the same ephemeral key in each. */
@@ -31,7 +28,7 @@ export function noiseOf(side: WireSide = {}): NoiseStreams {
   return new NoiseStreams(envelopeOf({ ...side, entropy }), entropy);
 }
 
-function envelopeOf(side: WireSide): StreamEnvelopeOptions {
+export function envelopeOf(side: WireSide): StreamEnvelopeOptions {
   const { wire = 'protobuf', label = '', keys = [], compression = true } = side;
   const bytes = keys.map((key) => new Uint8Array(32).fill(key));
   return {

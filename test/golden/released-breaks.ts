@@ -11,17 +11,7 @@ export interface Break {
 }
 
 /** Every pattern must match something, so empty this list when a newer release is pinned. */
-export const BREAKS: readonly Break[] = [
-  {
-    step: 'A typed fake of `joinCluster()` or `listen()` does not compile',
-    uses: /: (joinCluster|listen), (fake with a result|typed wrapper) /,
-  },
-  {
-    // The example `feature-flags` kills all members, and starts the first one without seeds.
-    step: 'A member that restarts alone waits 120 s, and raises `WARN_READY_ALONE`',
-    failures: /^runtimes now raises WARN_READY_ALONE$/,
-  },
-];
+export const BREAKS: readonly Break[] = [];
 
 /** @returns each finding that no break explains, and a line for each break that explains none */
 export function unexplained(

@@ -17,8 +17,8 @@ import type {
 } from '../../src/codec/index.ts';
 import {
   longLivedKeys,
-  V2RecordOpener,
-  V2RecordSealer,
+  GoRecordOpener,
+  GoRecordSealer,
 } from '../../src/codec/memberlist-wire/records.ts';
 import {
   compoundParts,
@@ -63,6 +63,8 @@ import {
   splitCompound,
   wrapGossip,
 } from '../../src/codec/index.ts';
+import { ByteQueue } from '../../src/codec/bytes/byte-queue.ts';
+import { encodeHint, readHint } from '../../src/codec/protobuf-wire/refusals.ts';
 import { decodeKeyBody, encodeKeyBody } from '../../src/cluster/key-state/key-body.ts';
 import { withKeyIds } from '../../src/cluster/key-state/key-ids.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
@@ -70,8 +72,8 @@ import { encodeCapabilities } from '../../src/networkdb/index.ts';
 import { decodeCapabilities } from '../../testkit/capabilities.ts';
 
 /*
- * Encoders and decoders for each kind of value that a release has sent. Keep a kind while any golden
- * file uses it, so that later versions are tested against it.
+ * Encoders and decoders for each kind of value that a release has sent. Keep a kind while the last release
+ * sends it to this one, so that later versions are tested against it.
  */
 
 export interface WireKind<Value> {
@@ -160,27 +162,6 @@ const streamMessage: WireKind<StreamMessage> = {
 const packet: WireKind<PacketValue> = {
   write: (value) => wireOf(value).packets.seal(value.message),
   read: (bytes, value) => ({ ...value, message: wireOf(value).packets.open(bytes).message }),
-};
-
-const streamRequest: WireKind<StreamValue> = {
-  write: (value) => sealAll(wireOf(value).streams!.initiate().request, value.plaintext),
-  read: (bytes, value) => {
-    return { ...value, plaintext: openAll(wireOf(value).streams!.accept().request, bytes) };
-  },
-};
-
-/** The reply to an empty request, whose salt takes the first bytes of `entropy`. */
-const streamReply: WireKind<StreamValue> = {
-  write: (value) => {
-    const wire = wireOf(value);
-    const request = sealAll(wire.streams!.initiate().request, new Uint8Array(0));
-    const accepted = wire.streams!.accept();
-    openAll(accepted.request, request);
-    return sealAll(accepted.reply, value.plaintext);
-  },
-  read: (bytes, value) => {
-    return { ...value, plaintext: openAll(wireOf(value).streams!.initiate().reply, bytes) };
-  },
 };
 
 const gossip: WireKind<{ readonly type: number; readonly data: Uint8Array }> = {
@@ -293,11 +274,11 @@ const sealedRecords: WireKind<{
   readonly records: readonly Uint8Array[];
 }> = {
   write: ({ records, secrets }) => {
-    const sealer = new V2RecordSealer(longLivedKeys(...secrets).ofDialler);
+    const sealer = new GoRecordSealer(longLivedKeys(...secrets).ofDialler);
     return joined(records.map((record) => sealer.seal([record])));
   },
   read: (bytes, { secrets }) => {
-    const records = new V2RecordOpener(longLivedKeys(...secrets).ofDialler).push(bytes);
+    const records = new GoRecordOpener(longLivedKeys(...secrets).ofDialler).push(bytes);
     return { secrets, records: records.map((record) => new Uint8Array(record)) };
   },
 };
@@ -370,11 +351,13 @@ export const WIRE_KINDS = {
   } satisfies WireKind<{ readonly parts: readonly Uint8Array[] }>,
   packet,
   streamMessage,
-  streamRequest,
-  streamReply,
   refusal: {
-    write: (error) => joined(plain.streams!.accept().refuse(error)),
-    read: (bytes) => streamMessage.read?.(openAll(plain.streams!.initiate().reply, bytes), noError),
+    write: encodeHint,
+    read: (bytes) => {
+      const queue = new ByteQueue();
+      queue.push(bytes.subarray(1));
+      return readHint(queue).next().value;
+    },
   } satisfies WireKind<Extract<StreamMessage, { type: 'error' }>>,
   lzw: {
     write: ({ bytes }) => compressLzw(bytes) ?? new Uint8Array(0),
@@ -415,8 +398,6 @@ export const WIRE_KINDS = {
     read: null,
   } satisfies WireKind<{ readonly key: Uint8Array }>,
 } as const;
-
-const noError = { type: 'error', reason: 'unknown', text: '' } as const;
 
 export type WireKindName = keyof typeof WIRE_KINDS;
 

@@ -93,13 +93,6 @@ export function presentEntries(): GoldenEntry[] {
   }
   const plaintexts = STREAM_MESSAGES.map((message) => add('streamMessage', message));
   for (const message of SUMMED_PUSH_PULLS) add('streamMessage', message);
-  const long = utf8('all that a node knows; '.repeat(3200));
-  for (const sealing of sealings()) {
-    for (const plaintext of [plaintexts[0], long, new Uint8Array(0)]) {
-      add('streamRequest', { ...sealing, plaintext });
-      add('streamReply', { ...sealing, plaintext });
-    }
-  }
   add('refusal', { type: 'error', reason: 'key', text: 'no key of ours' });
   add('lzw', { bytes: utf8('to be or not to be, or to be; '.repeat(400)) });
   addTables(add);

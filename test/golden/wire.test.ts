@@ -8,7 +8,6 @@ import { MESSAGE_TYPE } from '../../src/codec/index.ts';
 import { slow } from '../support/slow.ts';
 import { fromHex, toHex } from './values.ts';
 import { WIRE_KINDS, wireKind } from './wire-kinds.ts';
-import type { GoldenEntry } from './wire-release.ts';
 import {
   goldenReleases,
   newestGolden,
@@ -17,18 +16,17 @@ import {
   valueOf,
 } from './wire-release.ts';
 
-/** The key messages in this file have formats that no peer sends any longer. */
-const WITH_EARLY_KEYS = '1.8.0';
-const isAboutKeys = ({ kind }: GoldenEntry): boolean => ['keyMessage', 'keyBody'].includes(kind);
+/** Release 3.0 sent these only to members of 2.0. */
+const RETIRED = ['streamRequest', 'streamReply'];
 
 for (const release of goldenReleases()) {
   test(`the bytes that ${release} sent decode to the original values`, () => {
     const { entries } = readGolden(release);
     assert.ok(entries.length > 50);
-    for (const entry of entries) {
+    for (const entry of entries.filter(({ kind }) => !RETIRED.includes(kind))) {
       const { read } = wireKind(entry.kind);
       const value = valueOf(entry);
-      if (read === null || (release === WITH_EARLY_KEYS && isAboutKeys(entry))) continue;
+      if (read === null) continue;
       assert.deepEqual(read(fromHex(entry.hex), value), value, `${entry.kind} ${entry.hex}`);
     }
   });
@@ -56,14 +54,7 @@ test('the golden file covers every value kind and every packet and stream messag
   const begins = (kind: RegExp, ...bytes: number[]): boolean =>
     entries.some((e) => kind.test(e.kind) && e.hex.startsWith(toHex(Uint8Array.from(bytes))));
   assert.ok(begins(/^packet$/, checksum) && begins(/^packet$/, label) && begins(/^packet$/, 0xe2));
-  assert.ok(begins(/^stream/, framed) && begins(/^stream/, sealed) && begins(/^stream/, label));
+  assert.ok(begins(/^refusal$/, framed) && begins(/^noiseStream$/, label));
+  assert.ok(!begins(/^(packet|noiseStream)$/, sealed));
   assert.ok(begins(/^noiseStream$/, noise) && !begins(/^packet$/, compress));
-});
-
-test('a changed byte in a golden file is detected', () => {
-  const { entries } = newestGolden();
-  const [first] = entries;
-  assert.ok(first !== undefined);
-  const damaged = { ...first, hex: first.hex.replace(/..$/, '00') };
-  assert.notDeepEqual(wireKind(first.kind).read?.(fromHex(damaged.hex), null), valueOf(first));
 });

@@ -42,8 +42,7 @@ test('a full queue warns and counts the claims it drops', () => {
   const [bench, told] = benchWith({ limits: { maxQueuedBroadcasts: 64 } });
   for (let i = 0; i < 70; i += 1) bench.claims.alive(alive(`a${i}`, 1));
   assert.deepEqual(told, ['WARN_LIMIT limits.maxQueuedBroadcasts']);
-  // The seventh is the local node's own claim, which is also queued for its neighbours.
-  assert.equal(bench.parts.counters.snapshot()['claims.dropped'], 7);
+  assert.equal(bench.parts.counters.snapshot()['claims.dropped'], 6);
 });
 
 test('a record too large for a packet causes a warning that names the member', () => {

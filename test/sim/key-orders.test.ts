@@ -5,14 +5,13 @@ import { calm, sendStep, stepSeals } from '../../sim/key-orders/exchanges.ts';
 import type { Rules, Way } from '../../sim/key-orders/model.ts';
 import { Model, named, WAYS } from '../../sim/key-orders/model.ts';
 import { searchKeyOrders } from '../../sim/key-orders/search.ts';
-import { nextKeysOfRelease2 } from '../../sim/key-orders/v2/rules.ts';
 import { searchVisits } from '../../sim/key-orders/visits.ts';
 import { usableKeys } from '../../src/cluster/key-state/state.ts';
 import { nextKeys } from '../../src/cluster/key-state/next-keys.ts';
 import { slow } from '../support/slow.ts';
 
-function assertHolds(way: Way, members: number, depth: number, withRelease2 = false): void {
-  const { failures, thefts } = searchKeyOrders({ way, members, depth, withRelease2 });
+function assertHolds(way: Way, members: number, depth: number): void {
+  const { failures, thefts } = searchKeyOrders({ way, members, depth });
   assert.deepEqual(failures.slice(0, 1), [], way);
   assert.ok(thefts > 0, 'the thief should have got a rotated key');
 }
@@ -28,35 +27,27 @@ slow('three members keep the invariants of the key table in every order, to dept
   for (const way of WAYS) assertHolds(way, 3, 1);
 });
 
-slow('a member of 2.0 and one of today keep them too, to depth 2', () => {
-  for (const way of WAYS) assertHolds(way, 2, 2, true);
-});
-
 slow('a visitor with any list undoes no rotation, and leaves no stolen key in use', () => {
-  for (const withRelease2 of [false, true])
-    assert.deepEqual(searchVisits({ members: 1, depth: 2, withRelease2 }).failures.slice(0, 1), []);
+  assert.deepEqual(searchVisits({ members: 1, depth: 2 }).failures.slice(0, 1), []);
 });
 
-slow('the search notices that a visitor of 2.0 undoes a rotation', () => {
-  const { failures } = searchVisits({ members: 1, depth: 1, rules: nextKeysOfRelease2 });
-  assert.match(failures.map(({ problem }) => problem).join(), /has undone a rotation/);
+slow('the search of visits notices rules without narrow keys', () => {
+  const { failures } = searchVisits({ members: 1, depth: 2, rules: neverNarrow });
+  assert.match(failures.map(({ problem }) => problem).join(), /in use after the visit/);
 });
+
+const neverNarrow: Rules = (keys, event, moment) => {
+  const outcome = nextKeys(keys, event, moment);
+  return { ...outcome, keys: { ...outcome.keys, narrow: [] } };
+};
 
 const skipping = (type: string): Rules => {
   return (keys, event, moment) => (event.type === type ? { keys } : nextKeys(keys, event, moment));
 };
 
-const BROKEN: readonly (readonly [Way, RegExp, Rules, withRelease2?: true])[] = [
+const BROKEN: readonly (readonly [Way, RegExp, Rules, depth?: number])[] = [
   ['environment', /key of the thief is in use/, skipping('retire')],
-  [
-    'environment',
-    /thief is in use after step 3/,
-    (keys, event, moment) => {
-      const outcome = nextKeys(keys, event, moment);
-      return { ...outcome, keys: { ...outcome.keys, narrow: [] } };
-    },
-    true,
-  ],
+  ['environment', /thief is in use after step 3/, neverNarrow, 3],
   ['environment', /cannot talk/, skipping('answer')],
   [
     'keyring',
@@ -70,9 +61,9 @@ const BROKEN: readonly (readonly [Way, RegExp, Rules, withRelease2?: true])[] = 
   ],
 ];
 
-for (const [way, problem, rules, withRelease2 = false] of BROKEN) {
+for (const [way, problem, rules, depth = 2] of BROKEN) {
   test(`the search notices broken rules: ${problem.source}`, () => {
-    const { failures } = searchKeyOrders({ way, members: 2, depth: 2, rules, withRelease2 });
+    const { failures } = searchKeyOrders({ way, members: 2, depth, rules });
     assert.match(failures.map((failure) => failure.problem).join(), problem);
   });
 }

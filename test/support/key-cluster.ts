@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 
 import type { RingKey } from '../../src/codec/index.ts';
-import { isKeyMessage, isKeyStream } from '../../src/codec/index.ts';
+import { isKeyMessage } from '../../src/codec/index.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
 import { silentLogger } from '../../src/runtime/index.ts';
@@ -116,7 +116,7 @@ export class KeyCluster extends MemberCluster {
       const isRepeat = sent?.at === this.clock.now() && sent.from === host && sent.to === to.host;
       const isLost = (bytes: Uint8Array): boolean =>
         isRepeat &&
-        isKeyStream(bytes) &&
+        isKeyMessage(bytes) &&
         (this.loses(sent) || this.loses({ from: to.host, to: host, kind: 'answer' }));
       connection.write = (bytes) => isLost(bytes) || write(bytes);
       return connection;

@@ -1,4 +1,3 @@
-import { nextKeysOfRelease2 } from '../../sim/key-orders/v2/rules.ts';
 import type { RingKey } from '../../src/codec/index.ts';
 import { ringKeyOf } from '../../src/codec/index.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
@@ -8,6 +7,7 @@ import {
   isUnderWay,
 } from '../../src/cluster/key-state/key-message.ts';
 import type { KeyEvent, Outcome } from '../../src/cluster/key-state/next-keys.ts';
+import { nextKeys } from '../../src/cluster/key-state/next-keys.ts';
 import { keyMessageOf, storedOf } from '../../src/cluster/key-state/outgoing.ts';
 import {
   decryptingKeys,
@@ -61,7 +61,7 @@ class Member {
 
   apply(event: KeyEvent): Outcome {
     const { keys, memberCount } = this;
-    const outcome = nextKeysOfRelease2(keys, event, { ...NO_MOMENT, memberCount });
+    const outcome = nextKeys(keys, event, { ...NO_MOMENT, memberCount });
     this.keys = outcome.keys;
     return outcome;
   }

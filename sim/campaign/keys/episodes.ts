@@ -1,4 +1,4 @@
-import { keyFingerprint } from '../../../src/codec/public.ts';
+import { keyFingerprint } from '../../../src/codec/index.ts';
 import type { GossipError } from '../../../src/index.ts';
 import { randomBelow, sample, SeededRandom } from '../../../src/runtime/index.ts';
 import { KEY_FILE } from '../run/disk.ts';

@@ -1,4 +1,4 @@
-import { keyFingerprint } from '../../../src/codec/public.ts';
+import { keyFingerprint } from '../../../src/codec/index.ts';
 import type { JoinAttempt, Memberlist } from '../../../src/cluster/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { losing } from '../../framework/loss.ts';

@@ -1,4 +1,4 @@
-import { keyFingerprint } from '../../../src/codec/public.ts';
+import { keyFingerprint } from '../../../src/codec/index.ts';
 import type { GossipError, RingKeys } from '../../../src/index.ts';
 import { nth, outcomeOf } from '../service/caller.ts';
 import { Disk, KEY_FILE, textOf } from './disk.ts';

@@ -130,15 +130,6 @@ export function besideClosedPort(
   const who = `nothing listens at the seed ${formatAddress(seed)}, and the process on port ${port} of that host, which may be its member,`;
   if (finding === 'silent')
     return { ...closedPorts(seed.host), text: `${who} has not answered`, cure: LET_IT_RUN };
-  if (finding === 'noRange') {
-    const text = `${who} has the same key, but runs networkdb 2.0, which does not tell its range of ports`;
-    return {
-      kind: 'outOfReach',
-      host: seed.host,
-      text,
-      cure: `if it is that member, ${WITHOUT_PORT}`,
-    };
-  }
   const cure = `if it is, give both ${SAME_KEY}`;
   return { kind: 'ignoredNeighbour', text: `${who} refuses this member (${cure})`, cure };
 }

@@ -1,6 +1,6 @@
 import type { AckMessage } from '../../codec/index.ts';
 import type { PingContext, PushPullCallback, Uses } from '../../memberlist/index.ts';
-import { isClosedPort, isRejection, portsOf, tellsPortRange } from '../../memberlist/index.ts';
+import { isClosedPort, isRejection, portsOf } from '../../memberlist/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
 import type { WarnContext } from '../warnings.ts';
@@ -42,8 +42,8 @@ type Finding =
 /** A listener that may be the seed's member, but has not shown it. */
 export interface DoubtfulListener {
   readonly port: number;
-  /** `silent`: it accepts connections, as a paused process does. `noRange`: it accepts the key, but runs 2.0. */
-  readonly finding: 'silent' | 'rejects' | 'noRange';
+  /** `silent`: it accepts connections, as a paused process does. */
+  readonly finding: 'silent' | 'rejects';
 }
 
 /** Workers take the low ports first. */
@@ -94,7 +94,7 @@ export class MovedSeeds {
           const port = some[findings.indexOf('member')];
           if (port !== undefined) return void (cancel = this.#join(seed, port, exchange, done));
           for (const [at, finding] of findings.entries())
-            if (finding === 'silent' || finding === 'rejects' || finding === 'noRange')
+            if (finding === 'silent' || finding === 'rejects')
               doubts.push({ port: some[at] as number, finding });
           // A firewall that drops these ports would drop the rest too.
           search(findings.every((it) => it === 'unreached') ? [] : ports.slice(PORTS_AT_ONCE));
@@ -138,7 +138,7 @@ export class MovedSeeds {
     const cancels = ports.map((port, at) =>
       this.#ask(seed, port, (finding) => {
         findings[at] = finding;
-        if (finding === 'stranger' || finding === 'rejects' || finding === 'noRange')
+        if (finding === 'stranger' || finding === 'rejects')
           this.#context.seedChecks.ignoredListener(seed, port);
         if (finding !== 'member' && findings.includes(null)) return;
         cancelAll();
@@ -185,9 +185,7 @@ export class MovedSeeds {
   }
 
   #findingOfAck(seed: Address, ack: AckMessage | undefined): Finding {
-    if (ack === undefined || !tellsPortRange(this.#context.config)) return 'stranger';
-    const { firstPort = 0, lastPort } = ack;
-    if (lastPort === undefined) return 'noRange';
+    const { firstPort = 0, lastPort = -1 } = ack ?? {};
     return firstPort <= seed.port && seed.port <= lastPort ? 'member' : 'stranger';
   }
 }

@@ -11,9 +11,8 @@ import type { RingKey } from '../keys/keyring.ts';
  *
  *   first 32 bytes of SHA-512(domain | 00 | label | 00 | ring key)
  *
- * The domain separates packets, requests and replies, and the label binds the key to the cluster. Deriving
- * also ensures that no key is used with two ciphers. A reply's domain includes the request's salt, so a
- * reply only decrypts for its own request.
+ * The domain separates packets from key messages, and the label binds the key to the cluster. Deriving
+ * also ensures that no key is used with two ciphers.
  */
 
 /** Key sizes in bytes that this cipher accepts. */
@@ -22,28 +21,19 @@ export const NONCE_BYTES = 24;
 /** Bytes that a box adds to its plaintext. */
 export const BOX_OVERHEAD_BYTES = 16;
 
-type KeyUse = 'packet' | 'stream request' | 'stream reply' | 'key message';
+type KeyUse = 'packet' | 'key message';
 
-/** @param salt - the request's salt, for a reply */
-export function deriveKey(
-  use: KeyUse,
-  label: Uint8Array,
-  key: RingKey,
-  salt: Uint8Array = NO_BYTES,
-): Uint8Array {
+function deriveKey(use: KeyUse, label: Uint8Array, key: RingKey): Uint8Array {
   const zero = Uint8Array.of(0);
   const domain = encodeText(`networkdb ${use} v1`);
-  return nacl.hash(concatBytes([domain, salt, zero, label, zero, key.bytes])).slice(0, 32);
+  return nacl.hash(concatBytes([domain, zero, label, zero, key.bytes])).slice(0, 32);
 }
 
 /** Returns a function that derives each key once, and remembers it while the ring key exists. */
 export function keyDeriver(use: KeyUse, label: Uint8Array): (key: RingKey) => Uint8Array {
   const known = new WeakMap<RingKey, Uint8Array>();
-  return (key) => {
-    let derived = known.get(key);
-    if (derived === undefined) known.set(key, (derived = deriveKey(use, label, key)));
-    return derived;
-  };
+  const derive = (key: RingKey): Uint8Array => deriveKey(use, label, key);
+  return (key) => known.getOrInsertComputed(key, derive);
 }
 
 /*
@@ -97,11 +87,6 @@ export function sealBox(
   plain.fill(0, 0, FRONT_BYTES).set(message, FRONT_BYTES);
   lowlevel.crypto_secretbox(sealed, plain, length, nonce, key);
   copyInto(out, out.length - (length - BOX_AT), sealed, BOX_AT, length);
-}
-
-/** Opens a box of at least 16 bytes. @returns a view that is valid until the next box, or null */
-export function openBox(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | null {
-  return decryptBox(box, 0, nonce, key) ? plain.subarray(FRONT_BYTES, BOX_AT + box.length) : null;
 }
 
 /** Opens the box from `at` to the end. @returns a copy of the message, or null */

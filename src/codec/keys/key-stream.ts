@@ -18,8 +18,7 @@ import type { RingKey } from './keyring.ts';
  *   dialler -> acceptor   one record
  *   acceptor -> dialler   at most one record
  *
- * Zeros fill the first message to the size of a key datagram. A member of 2.0 reads that much, and then closes the stream
- * without a byte or a warning.
+ * Zeros fill the first message to the size of a key datagram.
  */
 
 const HEADER = Uint8Array.of(KEY_MARK, 2);
@@ -35,7 +34,7 @@ export const KEY_STREAM_REFUSAL: Uint8Array = Uint8Array.of(0);
 export type KeyStreamReader = (bytes: Uint8Array) => void;
 
 /** Whether the first two bytes of a stream are those of a key stream. */
-export function isKeyStream(start: Uint8Array): boolean {
+function isKeyStream(start: Uint8Array): boolean {
   return start[0] === HEADER[0] && start[1] === HEADER[1];
 }
 

@@ -32,7 +32,7 @@ export const JOIN_NOTE = {
   closing: 4,
   caughtUp: 5,
   catchingUp: 6,
-  /** These two travel only in packets, behind their sender's attachment. Since 2.0. */
+  /** These two travel only in packets, behind their sender's attachment. */
   presenceQuestion: 7,
   presenceAnswer: 8,
 } as const;

@@ -22,7 +22,6 @@ import {
 import type {
   AcceptedStream,
   InitiatedStream,
-  StreamEnvelope,
   StreamEnvelopeOptions,
   StreamSealer,
 } from '../envelope.ts';
@@ -67,7 +66,7 @@ const SEAL_HEADER_BYTES = 5;
 const MAX_HINT_BYTES = 4 * MAX_REFUSAL_BYTES;
 
 /** Frames, compresses and seals streams as Go memberlist does. */
-export class GoStreamCodec implements StreamEnvelope {
+export class GoStreamCodec {
   readonly #options: StreamEnvelopeOptions;
   readonly #label: Uint8Array;
 

@@ -1,3 +1,4 @@
+import { GossipError } from '../../runtime/errors.ts';
 import type { ByteQueue, Parser } from '../bytes/byte-queue.ts';
 import { concatBytes, readUint32, writeUint32 } from '../bytes/bytes.ts';
 import { fitText } from '../bytes/text.ts';
@@ -56,4 +57,10 @@ export function* refuseGoStream(queue: ByteQueue): Parser {
     if (queue.byteAt(1) === SEALED_MARK) return;
   } else if (!GO_STREAM_TYPES.some((type) => MESSAGE_TYPE[type] === first)) return;
   throw otherWireError('stream', 'memberlist');
+}
+
+/** Releases up to 2.0 send no handshake. They begin with the marks of a sealed stream, or with a frame's length. */
+export function refuseOldStream(mark: number | undefined, next: number): void {
+  if (mark === MESSAGE_TYPE.sealed || (mark === MESSAGE_TYPE.framed && (next & 0x7f) === 0))
+    throw new GossipError('ERR_MEMBER_TOO_OLD', 'a stream has the format of release 2.0');
 }

@@ -24,7 +24,7 @@ export const GOSSIP_TYPE = {
   nodeEvent: 6,
   /** Sent only to members that advertise support. */
   comparison: 18,
-  direct: 19,
+  // 19 was the direct packet of release 2.0.
   attachmentsQuestion: 20,
   attachmentsAnswer: 21,
   joinNote: 22,

@@ -40,11 +40,8 @@ export function meansCommonPort(config: MemberlistConfig, port: number): boolean
   return isGoWire(config) && (config.protocolVersion <= 1 || port === 0);
 }
 
-/**
- * Whether the news of a new member can be passed along a fixed circular order of the members (the gossip ring). Go
- * nodes only gossip to random members.
- */
-export function knowsGossipRing(config: Config): boolean {
+/** Whether members pass news on at once. Go nodes wait for their next round of gossip. */
+export function relaysAtOnce(config: Config): boolean {
   return !isGoWire(config);
 }
 
@@ -60,11 +57,6 @@ export function hasChecksums(config: Config): boolean {
 
 /** Whether members agree on a time, by which they can tell a message's age. Packets on the memberlist wire carry none. */
 export function sharesTime(config: Config): boolean {
-  return !isGoWire(config);
-}
-
-/** Whether an ack can carry its sender's range of ports. */
-export function tellsPortRange(config: Config): boolean {
   return !isGoWire(config);
 }
 

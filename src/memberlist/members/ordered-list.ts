@@ -73,16 +73,14 @@ export class OrderedList<T> {
     return this.#chunks.flat().filter(isWanted);
   }
 
-  /** Returns the distinct successor and predecessor of an item, wrapping around. The item need not be listed. */
-  around(item: T): T[] {
+  /** Returns the item that follows one, wrapping around, or undefined if there is no other. The item need not be listed. */
+  after(item: T): T | undefined {
     const chunks = this.#chunks;
     const { chunk, index } = this.lowerBound(item);
     const items = chunks[chunk] ?? [];
     const nextAt = items[index] === item ? index + 1 : index;
     const next = items[nextAt] ?? (chunks[chunk + 1] ?? chunks[0])?.[0];
-    const previous = items[index - 1] ?? chunks.at(chunk - 1)?.at(-1);
-    if (next === undefined || previous === undefined || next === item) return [];
-    return next === previous ? [next] : [next, previous];
+    return next === item ? undefined : next;
   }
 
   /** Removes the item at the cursor and moves the cursor to the next item. */

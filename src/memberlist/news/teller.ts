@@ -4,7 +4,7 @@ import type { Timer, TokenBucket } from '../../runtime/index.ts';
 import { atEndOfTurn, formatAddress, utf8Length } from '../../runtime/index.ts';
 import type { Outcome, Piece } from '../delegates/news.ts';
 import type { Uses } from '../member-context.ts';
-import { usesRingRelay } from '../member-context.ts';
+import { spreadsPromptly } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PacketSender } from '../packets/packet-sender.ts';
 import type { Rider } from '../packets/riders.ts';
@@ -177,7 +177,7 @@ export class NewsTeller {
   #isTellingBetter(): boolean {
     const { config, delegates, gossip, nameConflicts, ports, table } = this.#context;
     const { readiness } = delegates;
-    if (readiness === undefined || !usesRingRelay(config) || nameConflicts.holder !== null)
+    if (readiness === undefined || !spreadsPromptly(config) || nameConflicts.holder !== null)
       return false;
     const isBurst = this.#piecesInSecond > BURST_PIECES && ports.clock.now() < this.#secondEndsAt;
     if (isBurst || !gossip.budget.hasCredit() || table.memberCount() < MIN_MEMBERS) return false;

@@ -5,7 +5,7 @@ import type { ClaimHandler } from '../claims/claims.ts';
 /**
  * Keeps a joining node from gossiping records that the cluster already has.
  *
- * A new node that joins through one seed learns only what the seed's neighbours already know, so
+ * A new node that joins through one seed learns only what the seed's cluster already knows, so
  * gossiping it would send every record to every member. But a node that joins through several seeds
  * may bridge separate clusters, and each cluster then needs the records that its seed did not send.
  *

@@ -139,7 +139,7 @@ export class Departures {
     if (!this.#announced.has(announcedId(fact))) {
       fail(fact, `${node} has not announced that it has ${state} ${network} at time ${time}`);
     }
-    // A relay of 2.0 drops the mark of a keeper, which the original restores.
+    // Go's relay drops the mark of a keeper, which the original restores.
     const isRestored = held?.time === time && held.isKeeper !== true && fact.isKeeper === true;
     if (held !== undefined && held.time >= time && !isRestored) {
       fail(fact, `attachment times only rise, and the last was ${held.time}`);

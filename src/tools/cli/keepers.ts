@@ -40,7 +40,6 @@ export async function findKeepers(
   const [only] = wanted.size === 1 ? wanted : [];
   const query = { ask: 'keepers', ...(only !== undefined && { network: only }) };
   const answers = await mapSome(wanted.size === 0 ? [] : answered, WIDTH, async ({ name, via }) => {
-    // A member of 2.0 does not know the query.
     const lines = await collect<KeeperLine>(client.ask(via, query)).catch(() => []);
     return lines
       .map(readLine)
@@ -54,14 +53,14 @@ export async function findKeepers(
     new Set(lines.flatMap(({ keeps, network }) => (states.includes(keeps) ? network : [])));
   const live = having(['live']);
   const added = lines.flatMap(({ entries, keeps, name, network }) => {
-    if (keeps === null || keeps === 'frozen' || joined.has(network)) return [];
+    if (keeps === null || joined.has(network)) return [];
     const isReady = keeps === 'live' || (keeps !== 'fetching' && !silent.has(network));
     return { name, row: rowOf(network, entries, isReady) };
   });
   return {
     survey: withRows(survey, added),
     silent,
-    whole: having(['live', 'unwitnessed', 'old', 'frozen']),
+    whole: having(['live', 'unwitnessed', 'old']),
     live,
     ofOldFiles: [
       ...new Set(

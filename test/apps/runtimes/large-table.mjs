@@ -5,7 +5,6 @@ import { rmSync } from 'node:fs';
 import { brotliCompressSync, constants } from 'node:zlib';
 
 import { NetworkDB, utf8 } from 'networkdb';
-import { createWire, Keyring, MESSAGE_TYPE } from 'networkdb/codec';
 
 const [count, value, file] = [1_000, `${randomBytes(750).toString('base64')}ü`, 'large-table'];
 
@@ -37,21 +36,18 @@ for (let at = 0; at < count; at += 1) assert.equal(restarted.table.get(`key-${at
 await restarted.db.close();
 rmSync(file);
 
-const wire = createWire('protobuf', { keyring: new Keyring([], [32]), label: new Uint8Array(0) });
+// No entry point takes a single frame, so the decoder comes from the sources.
+const { decompressBrotli: open } = await import(process.env.BROTLI_MODULE);
 const zeros = (bytes) =>
   brotliCompressSync(Buffer.alloc(bytes), { params: { [constants.BROTLI_PARAM_LGWIN]: 18 } });
-const open = (body) =>
-  wire.streams
-    .accept()
-    .request.push(Uint8Array.of(MESSAGE_TYPE.framed, 0x80, 0, 0, 1 + body.length, 2, ...body));
-assert.equal(open(zeros(65_536))[0].length, 65_536);
+assert.equal(open(zeros(65_536)).length, 65_536);
 for (const body of [zeros(65_537), zeros(65_536).subarray(0, -2)])
   assert.throws(() => open(body), { code: 'ERR_CODEC_MALFORMED' });
 // Deno returns the data of a truncated frame as far as it goes, which for zeros is nothing.
 const text = brotliCompressSync(value.slice(0, 200), {
   params: { [constants.BROTLI_PARAM_LGWIN]: 18 },
 });
-assert.equal(open(text)[0].length, 200);
+assert.equal(open(text).length, 200);
 for (let length = 0; length < text.length; length += 1)
   assert.throws(() => open(text.subarray(0, length)), { code: 'ERR_CODEC_MALFORMED' });
 console.log('a large table works');

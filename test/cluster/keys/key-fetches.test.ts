@@ -94,27 +94,6 @@ test('a key fetches nothing once it is revoked, also on a stream that it opened 
   await cluster.close();
 });
 
-test('during a revocation, an ask of 2.0 that anybody could replay gets no answer', async () => {
-  const cluster = new MemberCluster();
-  const [node, slow] = (await cluster.spawnJoined(2, keyed)) as [MemberNode, MemberNode];
-  const outsider = await cluster.spawn(keyed);
-  let answers = 0;
-  cluster.network.onPacket = (_, to) => void (answers += Number(to.host === outsider.host));
-  const ask = (): void => {
-    send(outsider, node, bodyOf('ask', FIRST_REQUEST_TOKEN, []));
-    cluster.runFor(50);
-  };
-  ask();
-  assert.equal(answers, 1);
-  slow.runtime.pause(500);
-  const rotated = node.member.rotateKey({ revoke: true, key: NEW.bytes });
-  cluster.runFor(50);
-  ask();
-  assert.equal(answers, 1);
-  await cluster.settle(rotated);
-  await cluster.close();
-});
-
 test('a process fetches a rotated key over a path on which that takes longer than its asks', async () => {
   const cluster = new MemberCluster({ latencyMs: 300 });
   const seed = await cluster.spawn(keyed);

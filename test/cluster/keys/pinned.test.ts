@@ -5,7 +5,6 @@ import { walkKeys } from '../../support/key-walk.ts';
 import { slow } from '../../support/slow.ts';
 
 // The last release gives the results in the file. Its members share clusters with today's, so both must decide alike.
-// They differ only in which keys they announce, which the walk adds, and `sim key-orders --mixed` checks.
 slow(
   'random calls, rotations and messages have the results that they had in the last release',
   () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RingKey, WireName } from '../../../src/codec/index.ts';
 import {
   createWire,
-  isKeyStream,
+  isKeyMessage,
   Keyring,
   KeyMessageCodec,
   MESSAGE_TYPE,
@@ -88,7 +88,6 @@ class Recording {
     const onHello = (): void => void (found.handshakes += 1);
     const envelope = envelopeOf(key);
     const readers = [
-      (bytes: Uint8Array) => createWire('protobuf', envelope).streams!.accept().request.push(bytes),
       (bytes: Uint8Array) => new NoiseStreams(envelope, entropy).accept(onHello).opener.push(bytes),
       (bytes: Uint8Array) => {
         const read: Uint8Array[] = [];
@@ -189,7 +188,7 @@ async function play(change: Change, wire: WireName): Promise<void> {
     const all = Buffer.concat(streams.flatMap(({ got, sent }) => [...sent, ...got]));
     assert.ok(![SECRET, ...recording.keys].some((it) => all.includes(Buffer.from(it))));
     const isNoise = (start: Uint8Array): boolean =>
-      isKeyStream(start) || start[0] === MESSAGE_TYPE.noise;
+      isKeyMessage(start) || start[0] === MESSAGE_TYPE.noise;
     if (wire === 'protobuf') assert.ok(streams.every(({ sent }) => isNoise(sent[0] as Uint8Array)));
   });
 }

@@ -7,8 +7,8 @@ import { CipherState } from '../../../src/codec/noise/cipher-state.ts';
 import { RecordOpener, RecordSealer } from '../../../src/codec/noise/records.ts';
 import {
   longLivedKeys,
-  V2RecordOpener,
-  V2RecordSealer,
+  GoRecordOpener,
+  GoRecordSealer,
 } from '../../../src/codec/memberlist-wire/records.ts';
 
 const KEY = new Uint8Array(32).fill(5);
@@ -21,7 +21,10 @@ const FORMATS: Record<string, () => Records> = {
     sealer: new RecordSealer(new CipherState(KEY)),
     opener: new RecordOpener(new CipherState(KEY)),
   }),
-  'release 2.0': () => ({ sealer: new V2RecordSealer(KEY), opener: new V2RecordOpener(KEY) }),
+  'the memberlist wire': () => ({
+    sealer: new GoRecordSealer(KEY),
+    opener: new GoRecordOpener(KEY),
+  }),
 };
 
 for (const [format, records] of Object.entries(FORMATS)) {
@@ -81,12 +84,12 @@ test('a key is spent while it could still seal a record of one message', () => {
   assert.equal(sealer.isSpent, true);
 });
 
-test('an oversized record of 2.0 is rejected before its body arrives', () => {
+test('an oversized record of the memberlist wire is rejected before its body arrives', () => {
   const announced = Uint8Array.of(0x7f, 0, 0, 0);
-  assert.throws(() => new V2RecordOpener(KEY).push(announced), { code: 'ERR_CODEC_LIMIT' });
+  assert.throws(() => new GoRecordOpener(KEY).push(announced), { code: 'ERR_CODEC_LIMIT' });
 });
 
-test('beside 2.0, each direction and each pair of secrets has a key of its own', () => {
+test('on the memberlist wire, each direction and each pair of secrets has a key of its own', () => {
   const [a, b] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
   const keys = [longLivedKeys(a, b), longLivedKeys(b, a), longLivedKeys(a, a)];
   const all = keys.flatMap(({ ofDialler, ofAcceptor }) => [ofDialler, ofAcceptor]);

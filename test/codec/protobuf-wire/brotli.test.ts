@@ -2,31 +2,32 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { brotliCompressSync, constants } from 'node:zlib';
 
-import {
-  MAX_FRAME_BYTES,
-  MAX_STREAM_MESSAGE_BYTES,
-  MESSAGE_TYPE,
-} from '../../../src/codec/index.ts';
+import { MAX_FRAME_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../../../src/codec/index.ts';
+import { requestOfFrames } from '../../../testkit/streams.ts';
 import type { WireSide } from '../../fuzz/wires.ts';
-import { wireOf } from '../../fuzz/wires.ts';
+import { envelopeOf, noiseOf, wireOf } from '../../fuzz/wires.ts';
 import { quickOr, slow } from '../../support/slow.ts';
 import { joinBytes, noise, openAll, utf8 } from '../support.ts';
 
 const [RAW, LZW, BROTLI] = [0, 1, 2];
+const LAST = 0x80;
 const TEXT = utf8(Array.from({ length: 9_000 }, (_, at) => `{"user":${at},"cart":[]}`).join());
 
-/** @returns the preamble, then the frames */
+/** @returns the handshake, then the frames */
 function seal(data: Uint8Array, side: WireSide = {}, readsBrotli = true): Uint8Array[] {
-  const { request } = wireOf(side).streams!.initiate(readsBrotli);
+  const { request } = wireOf(side).streams.initiate(readsBrotli);
   return [...request.push(data), ...request.finish()];
 }
 
 function open(stream: readonly Uint8Array[], side: WireSide = {}): Uint8Array {
-  return joinBytes(openAll(wireOf(side).streams!.accept().request, joinBytes(stream)));
+  return joinBytes(openAll(wireOf(side).streams.accept().request, joinBytes(stream)));
 }
 
-function flagsOf(unsealed: readonly Uint8Array[]): unknown[] {
-  return [...new Set(unsealed.slice(1).map((frame) => frame[4]))];
+function flagsOf([hello, ...frames]: readonly Uint8Array[]): unknown[] {
+  const end = noiseOf().accept(() => undefined);
+  end.opener.push(hello!);
+  const bodies = frames.flatMap((frame) => end.records().opener.push(frame));
+  return [...new Set(bodies.map((body) => body[0]! & ~LAST))];
 }
 
 function compressed(data: Uint8Array, windowBits = 18): Uint8Array {
@@ -36,14 +37,11 @@ function compressed(data: Uint8Array, windowBits = 18): Uint8Array {
   });
 }
 
-/** An unsealed stream of Brotli frames. */
+/** A stream of Brotli frames. */
 function streamOf(...bodies: Uint8Array[]): Uint8Array[] {
-  const frames = bodies.flatMap((body, at) => {
-    const head = Buffer.alloc(5, BROTLI);
-    head.writeUInt32BE(1 + body.length + (at === bodies.length - 1 ? 2 ** 31 : 0));
-    return [head, body];
-  });
-  return [Uint8Array.of(MESSAGE_TYPE.framed), ...frames];
+  const flagAt = (at: number): number => BROTLI + (at === bodies.length - 1 ? LAST : 0);
+  const frames = bodies.map((body, at) => joinBytes([Uint8Array.of(flagAt(at)), body]));
+  return requestOfFrames(envelopeOf({}), frames);
 }
 
 test('a stream for a reader of Brotli arrives whole, wherever its last frame ends', () => {
@@ -68,7 +66,7 @@ test('without compression, a node reads Brotli frames and writes none', () => {
   assert.deepEqual(open(seal(TEXT), { compression: false }), TEXT);
 });
 
-test('a Brotli frame that is cut short, or changed inside its box, is refused', () => {
+test('a Brotli frame that is cut short, or changed inside its record, is refused', () => {
   const body = compressed(TEXT.subarray(0, 500));
   for (let length = 0; length < body.length; length += 1)
     assert.throws(() => open(streamOf(body.subarray(0, length))), { code: 'ERR_CODEC_MALFORMED' });
@@ -95,7 +93,7 @@ slow('a Brotli frame may not ask for a window above 256 KiB', () => {
 
 slow('Brotli frames inflate two at a time at most, up to the size of the largest message', () => {
   const bodies = Array<Uint8Array>(2_000).fill(compressed(new Uint8Array(MAX_FRAME_BYTES)));
-  const { request } = wireOf().streams!.accept();
+  const { request } = wireOf().streams.accept();
   let bytes = joinBytes(request.push(joinBytes(streamOf(...bodies)))).length;
   assert.ok(bytes <= 2 * MAX_FRAME_BYTES);
   const readOn = (): void => {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 as textCodec } from '../../../src/index.ts';
-import type { Wire } from '../../../src/codec/index.ts';
 import { MAX_FRAME_BYTES } from '../../../src/codec/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
+import type { WireWithStreams } from '../../../testkit/streams.ts';
 import { programOf } from '../../../testkit/released-program.ts';
 import { wireOf } from '../../fuzz/wires.ts';
 import { LAST_RELEASE } from '../../../testkit/released.ts';
@@ -18,13 +18,13 @@ const SECRET = 'Zq8Lm3Vx7Tk1Rb5N';
 const rows = (count: number): string =>
   Array.from({ length: count }, (_, at) => `{"user":${at},"cart":[]}`).join();
 
-/** @returns the preamble, then the frames */
-function seal(wire: Wire, data: Uint8Array, readsBrotli = false): Uint8Array[] {
-  const { request } = wire.streams!.initiate(readsBrotli);
+/** @returns the handshake, then the frames */
+function seal(wire: WireWithStreams, data: Uint8Array, readsBrotli = false): Uint8Array[] {
+  const { request } = wire.streams.initiate(readsBrotli);
   return [...request.push(data), ...request.finish()];
 }
 
-function lengthsOf(wire: Wire, data: Uint8Array, count: number): number[] {
+function lengthsOf(wire: WireWithStreams, data: Uint8Array, count: number): number[] {
   return Array.from({ length: count }, () => joinBytes(seal(wire, data)).length);
 }
 
@@ -32,7 +32,7 @@ function lengthsOf(wire: Wire, data: Uint8Array, count: number): number[] {
 test('the length of a sealed stream hardly tells a right guess from a wrong one', () => {
   const withGuess = (guess: string): Uint8Array =>
     utf8(`${rows(60)}token=${SECRET};token=${guess}`);
-  const timesShorter = (wire: Wire): number => {
+  const timesShorter = (wire: WireWithStreams): number => {
     const right = lengthsOf(wire, withGuess(SECRET), 200);
     const wrong = lengthsOf(wire, withGuess('Yp7Kn2Uw6Sj0Qa4M'), 200);
     return right.filter((length, at) => length < wrong[at]!).length;
@@ -48,14 +48,14 @@ test('each frame has its own padding, with LZW and with Brotli', () => {
   const data = joinBytes([piece, piece, piece, piece]);
   for (const readsBrotli of [false, true]) {
     const stream = seal(wireOf(KEYED), data, readsBrotli);
-    const bare = seal(wireOf(), data, readsBrotli)[1]!.length + 16;
+    const bare = seal(wireOf(), data, readsBrotli)[1]!.length;
     const paddings = stream.slice(1).map(({ length }) => length - bare);
     assert.equal(new Set(paddings).size, 4);
     assert.ok(
       paddings.every((bytes) => bytes >= 0 && bytes <= 252),
       paddings.join(),
     );
-    const opened = openAll(wireOf(KEYED).streams!.accept().request, joinBytes(stream));
+    const opened = openAll(wireOf(KEYED).streams.accept().request, joinBytes(stream));
     assert.deepEqual(joinBytes(opened), data);
   }
 });

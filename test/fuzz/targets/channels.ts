@@ -20,7 +20,7 @@ import {
 } from '../../../src/codec/index.ts';
 import { CipherState } from '../../../src/codec/noise/cipher-state.ts';
 import { RecordOpener, RecordSealer } from '../../../src/codec/noise/records.ts';
-import { V2RecordOpener, V2RecordSealer } from '../../../src/codec/memberlist-wire/records.ts';
+import { GoRecordOpener, GoRecordSealer } from '../../../src/codec/memberlist-wire/records.ts';
 import { decodeError, encodeError } from '../../../src/networkdb/messages/services/call-errors.ts';
 import { decodeValue } from '../../../src/networkdb/replica/values/codecs.ts';
 import { messages } from '../../../src/drivers/socket.io/message.ts';
@@ -126,12 +126,12 @@ export function channelTargets(): FuzzTarget[] {
       run: (bytes) => new RecordOpener(new CipherState(key)).push(bytes),
     },
     {
-      name: 'records of a long-lived stream of 2.0',
+      name: 'records of a long-lived stream of the memberlist wire',
       seeds: [1, 3].map((count) => {
-        const sealer = new V2RecordSealer(key);
+        const sealer = new GoRecordSealer(key);
         return joined(records.slice(0, count).map((record) => sealer.seal([record])));
       }),
-      run: (bytes) => new V2RecordOpener(key).push(bytes),
+      run: (bytes) => new GoRecordOpener(key).push(bytes),
     },
     {
       name: 'message of a socket.io server',

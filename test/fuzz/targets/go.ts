@@ -1,10 +1,11 @@
-import type { StreamOpener, Wire } from '../../../src/codec/index.ts';
+import type { StreamOpener } from '../../../src/codec/index.ts';
 import {
   hasStreamEnded,
   MAX_INFLATED_PACKET_BYTES,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
 import { CodecError } from '../../../src/runtime/index.ts';
+import type { WireWithStreams } from '../../../testkit/streams.ts';
 import { joined, PACKET_MESSAGES, STREAM_MESSAGES } from '../samples.ts';
 import type { FuzzTarget, OutputBound } from '../target.ts';
 import { dispatch } from './packets.ts';
@@ -19,12 +20,12 @@ import { wireOf } from '../wires.ts';
 const INFLATED: OutputBound = { perByte: 400, base: MAX_INFLATED_PACKET_BYTES };
 
 /** Reads a message, inflating it first where it is compressed. */
-function read(wire: Wire, message: Uint8Array): unknown {
+function read(wire: WireWithStreams, message: Uint8Array): unknown {
   if (message[0] !== MESSAGE_TYPE.compress) return dispatch(wire, message);
   return dispatch(wire, wire.inflateMessage(message, MAX_INFLATED_PACKET_BYTES));
 }
 
-function readStream(wire: Wire, opener: StreamOpener, bytes: Uint8Array): unknown {
+function readStream(wire: WireWithStreams, opener: StreamOpener, bytes: Uint8Array): unknown {
   const reader = wire.createStreamReader();
   const size = 1 + ((bytes.length * 37) % 211);
   for (let at = 0; at < bytes.length; at += size) {
@@ -45,8 +46,8 @@ export function goTargets(): FuzzTarget[] {
   const sealed = wireOf({ ...side, keys: [1], label: 'ring' });
   const messages = PACKET_MESSAGES.map((message) => plain.encodePacketMessage(message));
   const streams = STREAM_MESSAGES.map((message) => joined(plain.encodeStreamMessage(message)));
-  const framed = (wire: Wire, plaintext: Uint8Array): Uint8Array => {
-    const { request } = wire.streams!.initiate();
+  const framed = (wire: WireWithStreams, plaintext: Uint8Array): Uint8Array => {
+    const { request } = wire.streams.initiate();
     return joined([...request.push(plaintext), ...request.finish()]);
   };
   return [
@@ -77,13 +78,13 @@ export function goTargets(): FuzzTarget[] {
       name: 'memberlist wire, streams',
       seeds: streams.flatMap((s) => [framed(plain, s), framed(packed, s)]),
       bound: INFLATED,
-      run: (bytes) => readStream(plain, plain.streams!.accept().request, bytes),
+      run: (bytes) => readStream(plain, plain.streams.accept().request, bytes),
     },
     {
       name: 'memberlist wire, streams of a key holder',
       seeds: streams,
       bound: INFLATED,
-      run: (bytes) => readStream(sealed, sealed.streams!.accept().request, framed(sealed, bytes)),
+      run: (bytes) => readStream(sealed, sealed.streams.accept().request, framed(sealed, bytes)),
     },
   ];
 }

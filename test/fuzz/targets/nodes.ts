@@ -9,6 +9,7 @@ import type {
   Address,
   Logger,
   StreamConnection,
+  StreamHandlers,
   TransportHandlers,
 } from '../../../src/runtime/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
@@ -24,7 +25,7 @@ import {
 } from '../samples.ts';
 import { GOSSIP_SEEDS } from './tables.ts';
 import type { FuzzTarget } from '../target.ts';
-import { wireOf } from '../wires.ts';
+import { noiseOf } from '../wires.ts';
 
 /**
  * Fuzzes whole nodes, to reach the protocol logic behind the decoders. A node in virtual time receives each input as a
@@ -34,6 +35,7 @@ import { wireOf } from '../wires.ts';
 const PEER: Address = { host: '10.9.9.9', port: 7946 };
 /** Small caps, so that they are reached. */
 const LIMITS = { maxMembers: 64, maxEntries: 256, maxNetworks: 16, maxNodes: 64 };
+const NOISE = noiseOf();
 const HOST = '10.0.0.1';
 const OPTIONS: MemberlistOptions = { nodeName: 'n1', profile: 'local' };
 
@@ -63,8 +65,26 @@ class Victim extends DbCluster {
     this.#afterwards();
   }
 
+  /** Makes a handshake, and sends the plaintext. */
+  request(plaintext: Uint8Array): void {
+    const dialler = NOISE.dial(false, () => undefined);
+    let isOpen = false;
+    const handlers = this.#handlers?.onStream(
+      connectionTo((reply) => {
+        if (!isOpen) dialler.opener.push(reply);
+        isOpen = true;
+      }),
+    );
+    handlers?.onData(dialler.hello());
+    const bytes = joined([...dialler.sealer.push(plaintext), ...dialler.sealer.finish()]);
+    this.#send(handlers, bytes);
+  }
+
   stream(bytes: Uint8Array): void {
-    const handlers = this.#handlers?.onStream(deafConnection());
+    this.#send(this.#handlers?.onStream(connectionTo(() => undefined)), bytes);
+  }
+
+  #send(handlers: StreamHandlers | undefined, bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; at += 1000) handlers?.onData(bytes.slice(at, at + 1000));
     handlers?.onEnd?.();
     handlers?.onClose(null);
@@ -97,8 +117,9 @@ class Victim extends DbCluster {
   }
 }
 
-function deafConnection(): StreamConnection {
-  return { remote: PEER, write: () => true, end: () => undefined, destroy: () => undefined };
+function connectionTo(hear: (bytes: Uint8Array) => void): StreamConnection {
+  const write = (bytes: Uint8Array): boolean => (hear(bytes), true);
+  return { remote: PEER, write, end: () => undefined, destroy: () => undefined };
 }
 
 function victimTarget(
@@ -124,7 +145,6 @@ function victimTarget(
 
 /** The targets that are whole nodes. */
 export function nodeTargets(): FuzzTarget[] {
-  const wire = wireOf();
   const userPackets = GOSSIP_SEEDS.map((gossip) =>
     joined([Uint8Array.of(MESSAGE_TYPE.user), gossip]),
   );
@@ -132,10 +152,6 @@ export function nodeTargets(): FuzzTarget[] {
     { type: 'user', payload: gossip },
     { type: 'pushPull', join: true, nodes: PUSH_PULL_NODES, userState: gossip },
   ]);
-  const seal = (plaintext: Uint8Array): Uint8Array => {
-    const { request } = wire.streams!.initiate();
-    return joined([...request.push(plaintext), ...request.finish()]);
-  };
   return [
     victimTarget({
       name: 'node, packets',
@@ -145,16 +161,16 @@ export function nodeTargets(): FuzzTarget[] {
     victimTarget({
       name: 'node, streams',
       seeds: [...STREAM_MESSAGES, ...gossipStreams].map((m) => joined(encodeStreamMessage(m))),
-      hear: (victim, bytes) => victim.stream(seal(bytes)),
+      hear: (victim, bytes) => victim.request(bytes),
     }),
     victimTarget({
       name: 'node, record sums',
       seeds: SUMMED_PUSH_PULLS.map((m) => joined(encodeStreamMessage(m))),
-      hear: (victim, bytes) => victim.stream(seal(bytes)),
+      hear: (victim, bytes) => victim.request(bytes),
     }),
     victimTarget({
       name: 'node, bytes of a stream',
-      seeds: [seal(utf8('')), ...STREAM_MESSAGES.map((m) => seal(joined(encodeStreamMessage(m))))],
+      seeds: [NOISE.dial(false, () => undefined).hello(), utf8('GET / HTTP/1.1')],
       hear: (victim, bytes) => victim.stream(bytes),
     }),
   ];

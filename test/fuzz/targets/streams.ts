@@ -86,7 +86,7 @@ function brotliTargets(): FuzzTarget[] {
       type: 'user',
       payload: utf8('one more row, '.repeat(count)),
     });
-    return sealAll(wire.streams!.initiate(true).request, joined(message));
+    return sealAll(wire.streams.initiate(true).request, joined(message));
   });
   return [
     {
@@ -103,7 +103,7 @@ function brotliTargets(): FuzzTarget[] {
       seeds: streams,
       // A full frame takes at least 12 bytes with its header.
       bound: { perByte: MAX_FRAME_BYTES / 12, base: 4096 },
-      run: (bytes) => readStream(wire, wire.streams!.accept().request, bytes),
+      run: (bytes) => readStream(wire, wire.streams.accept().request, bytes),
     },
   ];
 }
@@ -168,41 +168,25 @@ export function streamTargets(): FuzzTarget[] {
   const sides = {
     'not sealed': wireOf(),
     'not sealed, labelled': wireOf({ label: 'ring' }),
-    sealed: wireOf({ keys: [1, 2], label: 'ring' }),
+    'with two keys': wireOf({ keys: [1, 2], label: 'ring' }),
   };
   const requests = Object.entries(sides).map(([what, wire]): FuzzTarget => {
     return {
       name: `stream ${what}`,
-      seeds: plaintexts().map((bytes) => sealAll(wire.streams!.initiate().request, bytes)),
+      seeds: plaintexts().map((bytes) => sealAll(wire.streams.initiate().request, bytes)),
       bound: FRAMES,
-      run: (bytes) => readStream(wire, wire.streams!.accept().request, bytes),
+      run: (bytes) => readStream(wire, wire.streams.accept().request, bytes),
     };
   });
-  // Every salt is the same, so that one reply answers every request.
-  const sealed = wireOf({ keys: [1], entropy: { fill: (target) => target.fill(5) } });
-  const refusal = { type: 'error', reason: 'label', text: 'another ring' } as const;
-  const replies = [
-    joined(sealed.streams!.accept().refuse(refusal)),
-    ...plaintexts().map((bytes) => {
-      const accepted = sealed.streams!.accept();
-      accepted.request.push(sealAll(sealed.streams!.initiate().request, bytes));
-      return sealAll(accepted.reply, bytes);
-    }),
-  ];
+  const sealed = wireOf({ keys: [1] });
   return [
     ...requests,
-    {
-      name: 'stream, reply to a sealed request',
-      seeds: replies,
-      bound: FRAMES,
-      run: (bytes) => readStream(sealed, sealed.streams!.initiate().reply, bytes),
-    },
     {
       name: 'stream of a key holder',
       seeds: plaintexts(),
       run: (bytes) => {
-        const request = sealAll(sealed.streams!.initiate().request, bytes);
-        return readStream(sealed, sealed.streams!.accept().request, request);
+        const request = sealAll(sealed.streams.initiate().request, bytes);
+        return readStream(sealed, sealed.streams.accept().request, request);
       },
     },
     ...noiseTargets(),

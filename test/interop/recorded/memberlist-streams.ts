@@ -2,9 +2,10 @@ import { openAll } from '../../codec/support.ts';
 import type { GoBody } from '../../codec/go-bodies.ts';
 import { encodeBody, GO_SHAPES } from '../../codec/go-bodies.ts';
 import type { PushPullNode, StreamMessage } from '../../../src/codec/index.ts';
-import { createWire, hasStreamEnded, MESSAGE_TYPE, NODE_STATES } from '../../../src/codec/index.ts';
+import { hasStreamEnded, MESSAGE_TYPE, NODE_STATES } from '../../../src/codec/index.ts';
 import { decodeGoPacketMessage, GO_FORMAT } from '../../../src/codec/memberlist-wire/messages.ts';
 import { streamPieces } from '../../../src/codec/framing/stream-messages.ts';
+import { wireWithStreams } from '../../../testkit/streams.ts';
 import type { Outcome, Vector } from './check.ts';
 import { bytesOf, bytesOrNull, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeOptions } from './memberlist-framing.ts';
@@ -39,9 +40,9 @@ function isAnswer({ name }: Vector): boolean {
 }
 
 function send(vector: Vector, pieces: Iterable<Uint8Array>): Uint8Array {
-  const wire = createWire('memberlist', envelopeOptions(vector.fields));
+  const wire = wireWithStreams('memberlist', envelopeOptions(vector.fields));
   const { streams } = wire;
-  const sealer = isAnswer(vector) ? streams!.accept().reply : streams!.initiate().request;
+  const sealer = isAnswer(vector) ? streams.accept().reply : streams.initiate().request;
   const chunks: Uint8Array[] = [];
   for (const piece of pieces) chunks.push(...sealer.push(piece));
   return Buffer.concat([...chunks, ...sealer.finish()]);
@@ -74,9 +75,9 @@ function* recordedPieces(
 }
 
 function read(vector: Vector, chunks: readonly Uint8Array[]): StreamMessage | null {
-  const wire = createWire('memberlist', envelopeOptions(vector.fields));
+  const wire = wireWithStreams('memberlist', envelopeOptions(vector.fields));
   const { streams } = wire;
-  const opener = isAnswer(vector) ? streams!.initiate().reply : streams!.accept().request;
+  const opener = isAnswer(vector) ? streams.initiate().reply : streams.accept().request;
   const reader = wire.createStreamReader();
   for (const [at, chunk] of chunks.entries()) {
     for (const piece of openAll(opener, chunk)) reader.push(piece);

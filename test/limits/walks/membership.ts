@@ -262,12 +262,8 @@ export const MEMBERSHIP: Walks = {
   ],
   'frame; record; stream': [
     dropped(/^streams.rejected.ERR_CODEC_LIMIT/, (stranger, { a }) => {
-      const { request } = stranger.wire.streams!.initiate();
       const hugeRecord = Uint8Array.of(0x06, 0xff, 0xff, 0x7f);
-      return stranger.dialBytes(
-        a.node,
-        Buffer.concat([...request.push(hugeRecord), ...request.finish()]),
-      );
+      return stranger.requestOf(a.node, hugeRecord);
     }),
   ],
   'stream beside Go': [

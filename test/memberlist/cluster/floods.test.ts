@@ -146,21 +146,23 @@ for (const [type, mebibytes, atLeastMs, belowMs] of [
     async () => {
       const { cluster, nodes, close } = await watchedCluster(1, {});
       const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-      const { request } = raw.wire.streams!.initiate();
       const bytes = noise(mebibytes * 1_048_576);
       const message =
         type === 'user'
           ? { type, payload: bytes }
           : { type, join: false, nodes: [], userState: bytes };
-      const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
-      const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
       const startedAt = cluster.clock.now();
       let openMs = 0;
-      const connection = raw.transport.dial(
-        { host: nodes[0]!.host, port: 7946 },
-        { onData: () => undefined, onClose: () => (openMs = cluster.clock.now() - startedAt) },
+      let whole: Uint8Array = new Uint8Array(0);
+      const connection = raw.dial(
+        nodes[0]!,
+        (sealer) => {
+          whole = raw.seal(sealer, message);
+          connection.write(whole.subarray(0, -60));
+        },
+        { onClose: () => (openMs = cluster.clock.now() - startedAt) },
       );
-      connection.write(whole.subarray(0, -60));
+      cluster.runFor(50);
       for (let at = -60; at < -1 && openMs === 0; at += 1) {
         connection.write(whole.subarray(at, at + 1));
         cluster.runFor(6_000);
@@ -433,17 +435,12 @@ slow('concurrent requests buffer at most four times the maximum message size', a
   const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
   const [target] = nodes as [MemberNode];
   const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
-  const { request } = raw.wire.streams!.initiate();
   const message = { type: 'user', payload: noise(1_040_000) } as const;
-  const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
-  const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
   let closed = 0;
   for (let i = 0; i < 12; i += 1) {
-    const connection = raw.transport.dial(
-      { host: target.host, port: 7946 },
-      { onData: () => undefined, onClose: () => (closed += 1), onEnd: () => connection.end() },
-    );
-    connection.write(whole.subarray(0, whole.length - 1));
+    raw.dial(target, (sealer, it) => it.write(raw.seal(sealer, message).subarray(0, -1)), {
+      onClose: () => (closed += 1),
+    });
     cluster.runFor(50);
   }
   cluster.runFor(1000);

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { createWire, Keyring, splitLabel, wireKeyLengths } from '../../../src/codec/index.ts';
-import type { Wire, WireName } from '../../../src/codec/index.ts';
+import { Keyring, splitLabel, wireKeyLengths } from '../../../src/codec/index.ts';
+import type { WireName } from '../../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
+import type { WireWithStreams } from '../../../testkit/streams.ts';
+import { wireWithStreams } from '../../../testkit/streams.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
@@ -76,8 +78,11 @@ test('a timestamp as the initial incarnation avoids refuting old accusations (31
   }
 });
 
-function wireOf(name: WireName, o: { skips?: boolean; label?: string; sealed?: boolean }): Wire {
-  return createWire(name, {
+function wireOf(
+  name: WireName,
+  o: { skips?: boolean; label?: string; sealed?: boolean },
+): WireWithStreams {
+  return wireWithStreams(name, {
     keyring: new Keyring(o.sealed === true ? [KEY] : [], wireKeyLengths(name)),
     label: new TextEncoder().encode(o.label ?? 'cluster'),
     skipInboundLabelCheck: o.skips === true,
@@ -100,7 +105,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       assert.throws(() => behind.packets.open(datagram), { code: 'ERR_CODEC_MALFORMED' });
       assert.throws(() => sender.packets.open(stripped), { code: 'ERR_LABEL_MISMATCH' });
 
-      const { request } = sender.streams!.initiate();
+      const { request } = sender.streams.initiate();
       const user = { type: 'user', payload: Uint8Array.of(1, 2, 3) } as const;
       const bytes: number[] = [];
       for (const piece of sender.encodeStreamMessage(user))
@@ -108,10 +113,10 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       for (const chunk of request.finish()) bytes.push(...chunk);
       const stream = Uint8Array.from(bytes);
       const reader = behind.createStreamReader();
-      const accepted = behind.streams!.accept().request;
+      const accepted = behind.streams.accept().request;
       for (const piece of accepted.push(splitLabel(stream).rest)) reader.push(piece);
       assert.deepEqual(reader.message, user);
-      assert.throws(() => behind.streams!.accept().request.push(stream), {
+      assert.throws(() => behind.streams.accept().request.push(stream), {
         code: 'ERR_CODEC_MALFORMED',
       });
     }

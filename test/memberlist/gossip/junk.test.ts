@@ -155,20 +155,22 @@ for (const [kind, options] of CLUSTERS) {
       ...(options.label === undefined ? {} : { label: options.label }),
       ...(options.encryption === undefined ? {} : { keys: [KEY] }),
     });
-    const { request } = raw.wire.streams!.initiate();
-    const pieces = [...raw.wire.encodeStreamMessage(raw.pushPull())];
-    const good = [...pieces.flatMap((piece) => request.push(piece)), ...request.finish()];
-    const bytes = Uint8Array.from(good.flatMap((chunk) => [...chunk]));
+    const send = (node: { host: string }, change: (whole: Uint8Array) => Uint8Array) =>
+      raw.request(node, (sealer, connection) => {
+        connection.write(change(raw.seal(sealer, raw.pushPull())));
+        connection.end();
+      });
+    const damage = (whole: Uint8Array): Uint8Array => {
+      const at = randomBelow(random, whole.length);
+      return whole.with(at, whole[at]! ^ (1 << randomBelow(random, 8)));
+    };
     const dials: Promise<unknown>[] = [];
     for (let i = 0; i < 200; i += 1) {
       const node = nodes[i % 3]!;
       const noise = Uint8Array.from({ length: randomBelow(random, 80) }, () => random.uint32());
-      const damaged = bytes.slice();
-      const at = randomBelow(random, bytes.length);
-      damaged[at] = (damaged[at] ?? 0) ^ (1 << randomBelow(random, 8));
       dials.push(raw.dialBytes(node, noise));
-      dials.push(raw.dialBytes(node, bytes.subarray(0, at)));
-      if (options.encryption !== undefined) dials.push(raw.dialBytes(node, damaged));
+      dials.push(send(node, (whole) => whole.subarray(0, randomBelow(random, whole.length))));
+      dials.push(send(node, damage));
       if (i % 20 === 0) cluster.runFor(50);
     }
     await cluster.settle(Promise.all(dials));

@@ -166,12 +166,10 @@ test('a truncated request is rejected immediately', async () => {
   const cluster = new MemberCluster();
   const node = await cluster.spawn({ probe: { intervalMs: false } });
   const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
-  const { request } = raw.wire.streams!.initiate();
-  const bytes = [...request.push(Uint8Array.of(8)), ...request.finish()].flatMap((c) => [...c]);
   const start = cluster.clock.now();
-  const answer = await cluster.settle(raw.dialBytes(node, Uint8Array.from(bytes)));
+  const answer = await cluster.settle(raw.requestOf(node, Uint8Array.of(8)));
   assert.ok(cluster.clock.now() - start < 100);
-  assert.ok(answer.length > 0, 'a refusal');
+  assert.equal(answer?.type, 'error');
   assert.equal(node.member.stats().counters['streams.rejected.ERR_CODEC_TRUNCATED'], 1);
   await cluster.close();
   await cluster.settle(raw.close());
@@ -195,7 +193,7 @@ test('a truncated response fails immediately', async () => {
         {
           onPacket: () => {},
           onStream: (connection) => {
-            const { opener: request, sealer: reply } = raw.noise!.accept(
+            const { opener: request, sealer: reply } = raw.ends.accept(
               (it) => void connection.write(it),
             );
             return {

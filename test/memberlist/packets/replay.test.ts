@@ -160,39 +160,6 @@ slow(
   },
 );
 
-test('a replayed request changes nothing and gets an encrypted rejection bound to the request', async () => {
-  const group = new MemberCluster();
-  const nodes = await group.spawnJoined(3, SEALED);
-  const [target] = nodes as [(typeof nodes)[0]];
-  const keyed = await RawPeer.start(group, { host: '10.9.0.2', keys: [KEY] });
-  const { request } = keyed.wire.streams!.initiate();
-  const nodesOf = target.member.members().map(({ name, host, port }) => {
-    const address = Uint8Array.from(host.split('.').map(Number));
-    return keyed.node({ name, address, port, incarnation: 1, startId: new Uint8Array(0) });
-  });
-  const message = keyed.pushPull(nodesOf, false);
-  const chunks = [...keyed.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
-  const bytes = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
-  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
-  const first = await group.settle(raw.dialBytes(target, bytes));
-  group.runFor(5000);
-  const before = target.member.members();
-  for (let i = 0; i < 20; i += 1) {
-    const answer = await group.settle(raw.dialBytes(target, bytes));
-    assert.deepEqual([...answer.subarray(0, 2)], [0x0a, 0xe2]);
-    assert.ok(answer.length < 100 && answer.length < first.length);
-    const other = keyed.wire.streams!.initiate();
-    assert.throws(() => other.reply.push(answer), { code: 'ERR_KEY_MISMATCH' });
-  }
-  group.runFor(5000);
-  assert.equal(target.member.stats().counters['streams.rejected.ERR_REPLAYED'], 20);
-  assert.deepEqual(target.member.members(), before);
-  assert.ok(nodes.every(({ member }) => member.memberCount === 3));
-  await group.close();
-  await group.settle(raw.close());
-  await group.settle(keyed.close());
-});
-
 // @shows replays-2
 slow('replaying all table traffic leaves the tables unchanged', async () => {
   const cluster = new DbCluster();

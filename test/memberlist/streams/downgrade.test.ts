@@ -2,16 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Memberlist } from '../../../src/cluster/index.ts';
-import { KeyMessageCodec, MESSAGE_TYPE, NO_BYTES, ringKeyOf } from '../../../src/codec/index.ts';
+import { MESSAGE_TYPE } from '../../../src/codec/index.ts';
 import { encodeHint } from '../../../src/codec/protobuf-wire/refusals.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
 import type { StreamHandlers } from '../../../src/runtime/index.ts';
-import { createMemoryRuntime, simulate } from '../../../src/simulator/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { recordedTransport } from '../../../testkit/peers/recorder.ts';
-import { programOf } from '../../../testkit/released-program.ts';
 import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
 import { settleFully } from '../../support/command.ts';
 import { needs } from '../../support/releases.ts';
@@ -46,33 +45,42 @@ function forgeRefusals({ runtime }: Pick<Awaited<ReturnType<MemberCluster['spawn
 }
 
 // @shows traffic-8
-test('a forged refusal gets only an empty ping in the old format, which a member refuses', async () => {
+test('a refusal in the words of 2.0 fails the join, and leads to no stream without Noise', async () => {
   const cluster = new MemberCluster();
   const seed = await cluster.spawn(keyed);
   const joiner = await cluster.spawn(keyed);
   const sizes = forgeRefusals(joiner);
   await assert.rejects(cluster.settle(joiner.member.join([seed.host])), {
-    code: 'ERR_JOIN_FAILED',
+    code: 'ERR_MEMBER_TOO_OLD',
+    message: /upgrade every member to 3\.0 first/,
   });
-  assert.equal(seed.member.memberCount, 1);
-  assert.ok(sizes.length > 0 && sizes.every((size) => size < 70), sizes.join());
+  assert.deepEqual([seed.member.memberCount, sizes], [1, []]);
   await cluster.close();
 });
 
-test('a member that has announced this release gets no entry in the old format', async () => {
-  const cluster = new DbCluster();
-  const writer = await cluster.spawnDb(keyed);
-  const reader = await cluster.spawnDb(keyed);
-  await cluster.settle(reader.db.join([writer.host]));
-  const table = (await cluster.settle(writer.db.joinNetwork('n'))).table('t', utf8());
-  table.set('large', 'x'.repeat(5000));
-  const sizes = forgeRefusals(writer);
-  const joined = reader.db.joinNetwork('n', { timeoutMs: 5000 });
-  await cluster.settle(Promise.allSettled([joined]));
-  assert.ok(
-    sizes.every((size) => size < 70),
-    sizes.join(),
-  );
+test('a stream of 2.0 raises a warning, and is told in the clear to go through 3.0', async () => {
+  for (const [options, start] of [
+    [keyed, [MESSAGE_TYPE.sealed, 0xe2]],
+    [{}, [MESSAGE_TYPE.framed, 0x80]],
+  ] as const) {
+    const cluster = new MemberCluster();
+    const seed = await cluster.spawn(options);
+    const warnings: string[] = [];
+    seed.member.on('warning', ({ code }) => warnings.push(code));
+    const old = await RawPeer.start(cluster, { host: '10.9.0.1' });
+    const answer = await cluster.settle(old.dialBytes(seed, Uint8Array.from(start)));
+    assert.match(Buffer.from(answer).toString('latin1'), /upgrade to 3\.0 first$/);
+    assert.deepEqual(warnings, ['WARN_MEMBER_TOO_OLD']);
+    await cluster.settle(old.close());
+    await cluster.close();
+  }
+});
+
+test('a member that cannot read a handshake is not taken for one of 2.0', async () => {
+  const cluster = new MemberCluster();
+  const seed = await cluster.spawn({ label: 'shop', skipInboundLabelCheck: true });
+  const { member } = await cluster.spawn({ label: 'shop' });
+  await assert.rejects(cluster.settle(member.join([seed.host])), { code: 'ERR_JOIN_FAILED' });
   await cluster.close();
 });
 
@@ -192,47 +200,3 @@ slow('bare members of both releases join, send and rotate', needs(LAST_RELEASE),
     await cluster.close();
   }
 });
-
-slow(
-  'no packet has a key that was made after the last process of 2.0 crashed',
-  needs(LAST_RELEASE),
-  async () => {
-    const { create } = await programOf(LAST_RELEASE);
-    const datagrams = new KeyMessageCodec({ label: NO_BYTES, entropy: { fill: () => undefined } });
-    const key = Buffer.from(KEY.map((_, at) => 7 * at + 3));
-    for (const hasCrashed of [false, true]) {
-      await simulate({ nodes: 2, config: keyed }, async (world) => {
-        world.createDb = create;
-        const earlier = await world.spawn();
-        const { db } = world.node('n1');
-        const seal = KEY.map((_, at) => 11 * at + 5);
-        await db.rotateKey({ revoke: false, key: seal });
-        if (hasCrashed) earlier.crash();
-        let isInPacket = false;
-        world.network.onPacket = (_from, _to, bytes) => {
-          const body = datagrams.open(bytes, [ringKeyOf(seal)])?.body ?? NO_BYTES;
-          isInPacket ||= Buffer.from(body).includes(key);
-        };
-        await db.rotateKey({ revoke: true, key });
-        assert.equal(isInPacket, !hasCrashed);
-      });
-    }
-  },
-);
-
-slow(
-  'a member of 2.0 whose packets about keys are lost follows a rotation over streams',
-  needs(LAST_RELEASE),
-  async () => {
-    const { create } = await programOf(LAST_RELEASE);
-    await simulate({ nodes: 1, config: keyed }, async (world) => {
-      world.createDb = create;
-      const earlier = await world.spawn();
-      world.network.dropPacket = (_from, _to, bytes) => bytes[0] === 0xe3;
-      const { fingerprint } = await world
-        .node('n1')
-        .db.rotateKey({ revoke: false, timeoutMs: 5000 });
-      assert.equal(earlier.db.keyring.list()[0]?.fingerprint, fingerprint);
-    });
-  },
-);

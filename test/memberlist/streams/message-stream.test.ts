@@ -2,16 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { StreamMessage, WireName } from '../../../src/codec/index.ts';
-import { createWire, Keyring } from '../../../src/codec/index.ts';
+import { Keyring } from '../../../src/codec/index.ts';
 import { MessageStream } from '../../../src/memberlist/streams/message-stream.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
+import { wireWithStreams } from '../../../testkit/streams.ts';
 import { joinBytes, nodeOf, noise } from '../../codec/support.ts';
 import { ClaimsBench } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
 function wire(name: WireName = 'protobuf') {
-  return createWire(name, {
+  return wireWithStreams(name, {
     keyring: new Keyring([], [32]),
     label: new Uint8Array(0),
     entropy: seededEntropy(new SeededRandom(1)),
@@ -22,7 +23,7 @@ function wire(name: WireName = 'protobuf') {
 }
 
 function sealed(message: StreamMessage, name: WireName = 'protobuf'): Uint8Array {
-  const { request } = wire(name).streams!.initiate();
+  const { request } = wire(name).streams.initiate();
   const chunks: Uint8Array[] = [];
   for (const piece of wire(name).encodeStreamMessage(message)) chunks.push(...request.push(piece));
   return joinBytes([...chunks, ...request.finish()]);
@@ -34,7 +35,7 @@ function bench(name: WireName = 'protobuf') {
   const told: string[] = [];
   let inTurn = 0;
   let largest = 0;
-  const { request } = wire(name).streams!.accept();
+  const { request } = wire(name).streams.accept();
   const stream: MessageStream = new MessageStream(parts, request, 60_000, {
     onTimeout: () => undefined,
     onClose: () => undefined,

@@ -1,4 +1,4 @@
-// Members of release 1.9 or earlier are refused. A bare member with such a release's metadata stands in for one.
+// Members of release 2.0 or earlier are refused. A bare member with such a release's metadata stands in for one.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -10,18 +10,18 @@ import { DbCluster } from '../../../testkit/cluster.ts';
 import { settleFully } from '../../support/command.ts';
 import { slow } from '../../support/slow.ts';
 
-const OF_1_9 = encodeCapabilities(0x1dfbbff, NO_BYTES);
 const OF_2_0 = encodeCapabilities(0x3dfbbff, NO_BYTES);
-const TOO_OLD = { code: 'ERR_MEMBER_TOO_OLD', message: /member old .* 2\.0 first/ };
+const OF_3_0 = encodeCapabilities(0x7dfbbff, NO_BYTES);
+const TOO_OLD = { code: 'ERR_MEMBER_TOO_OLD', message: /member old .* 3\.0 first/ };
 
 function standIn(cluster: DbCluster, nodeName: string, metadata: () => Uint8Array) {
   return cluster.spawn({ nodeName }, { delegates: { user: { localMetadata: metadata } } });
 }
 
-/** A member of 2.0 that lists one of 1.9. */
+/** A member of 3.0 that lists one of 2.0. */
 async function halfUpgraded(cluster: DbCluster) {
-  const old = await standIn(cluster, 'old', () => OF_1_9);
-  const recent = await standIn(cluster, 'recent', () => OF_2_0);
+  const old = await standIn(cluster, 'old', () => OF_2_0);
+  const recent = await standIn(cluster, 'recent', () => OF_3_0);
   await cluster.settle(recent.member.join([old.host]));
   return { old, recent };
 }
@@ -58,15 +58,15 @@ slow('an old seed that answers late keeps a joiner waiting until it is upgraded'
   cluster.network.dropDial = (_, to) => to.host === seed;
   db.join(every(1_000, () => [seed])).catch(() => undefined);
   await cluster.settle(db.joinNetwork('prod', { waitForSync: false }));
-  let metadata = OF_1_9;
+  let metadata = OF_2_0;
   const delegates = { user: { localMetadata: () => metadata } };
   await sleep(15_000);
   const { member } = await cluster.spawn({ nodeName: 'old' }, { host: seed, delegates });
   cluster.network.dropDial = () => false;
   await sleep(200_000);
   assert.equal(db.stats().tables.networks['prod']?.standing, 'joining');
-  assert.match(db.stats().tables.networks['prod']?.joiningReason ?? '', /2\.0 first/);
-  metadata = OF_2_0;
+  assert.match(db.stats().tables.networks['prod']?.joiningReason ?? '', /3\.0 first/);
+  metadata = OF_3_0;
   await cluster.settle(member.updateNode());
   await sleep(60_000);
   assert.deepEqual(namesOf(db), [db.name, 'old']);
@@ -88,19 +88,19 @@ test('a running member turns an old joiner away, and warns once a minute', async
   const cluster = new DbCluster();
   const { db, host } = await cluster.spawnDb();
   const warnings = warningsOf(db);
-  const { member } = await standIn(cluster, 'old', () => OF_1_9);
+  const { member } = await standIn(cluster, 'old', () => OF_2_0);
   for (let tries = 0; tries < 2; tries += 1)
     await assert.rejects(cluster.settle(member.join([host])), { code: 'ERR_JOIN_FAILED' });
   assert.deepEqual([namesOf(db), member.memberCount, warnings.length], [[db.name], 1, 1]);
   await cluster.close();
 });
 
-test('an old member that comes in through one of 2.0 is not listed, and gets no link', async () => {
+test('an old member that comes in through one of 3.0 is not listed, and gets no link', async () => {
   const cluster = new DbCluster();
   const { db, host } = await cluster.spawnDb();
   const warnings = warningsOf(db);
-  const recent = await standIn(cluster, 'recent', () => OF_2_0);
-  const old = await standIn(cluster, 'old', () => OF_1_9);
+  const recent = await standIn(cluster, 'recent', () => OF_3_0);
+  const old = await standIn(cluster, 'old', () => OF_2_0);
   await cluster.settle(recent.member.join([host]));
   await cluster.settle(old.member.join([recent.host]));
   cluster.runFor(5_000);
@@ -129,10 +129,10 @@ slow(
   async () => {
     const cluster = new DbCluster();
     const { db, host } = await cluster.spawnDb();
-    let metadata = OF_2_0;
+    let metadata = OF_3_0;
     const { member } = await standIn(cluster, 'old', () => metadata);
     await cluster.settle(member.join([host]));
-    metadata = OF_1_9;
+    metadata = OF_2_0;
     await cluster.settle(member.updateNode());
     cluster.runFor(60_000);
     assert.deepEqual(namesOf(db), [db.name]);

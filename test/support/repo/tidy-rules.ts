@@ -63,8 +63,6 @@ const NODE_DOORS = [
   'server/index.ts',
   'websocket/index.ts',
 ].map((path) => `${NODE_RUNTIME}${path}`);
-/** The source of time and randomness for agents, which run in browsers. */
-const AGENT_PORTS = 'src/add-ons/agent/ports.ts';
 
 /** Finds imports that break the layering or bypass a folder's index.ts. */
 export function checkDirections(files: readonly SourceFile[]): string[] {
@@ -210,94 +208,15 @@ export function checkPeerQuestions(files: readonly SourceFile[]): string[] {
   });
 }
 
-const AMBIENT = new Set([
-  'setTimeout',
-  'setInterval',
-  'setImmediate',
-  'clearTimeout',
-  'clearInterval',
-  'clearImmediate',
-  'queueMicrotask',
-  'performance',
-  'process',
-  'console',
-  'globalThis',
-  'fetch',
-]);
-const AMBIENT_MEMBERS = new Set([
-  'Date.now',
-  'Temporal.Now',
-  'Math.random',
-  'crypto.getRandomValues',
-]);
-/** The second creates the Buffers that socket.io users expect. */
-const BUFFER_FILES = [
-  'src/codec/bytes/bytes.ts',
-  'src/codec/bytes/kept-bytes.ts',
-  'src/drivers/socket.io/message.ts',
-];
-/** These use the application's async context, promises and tracers, and state that copies of the package share. */
-const HOST_FILES = [
-  'src/runtime/host/callbacks.ts',
-  'src/runtime/host/dropped-promises.ts',
-  'src/runtime/host/shared-state.ts',
-  'src/runtime/host/trace-point.ts',
-];
-const PURE_NODE_MODULES = new Set(['node:events', 'node:util']);
-
-/** Finds direct use of time, randomness, sockets or the process in protocol code. */
-export function checkAmbient(files: readonly SourceFile[]): string[] {
-  return files
-    .filter(({ path }) => path.startsWith('src/') && !path.startsWith(NODE_RUNTIME))
-    .filter(({ path }) => path !== AGENT_PORTS && !HOST_FILES.includes(path))
-    .flatMap((file) => {
-      const modules = importsOf(file)
-        .filter((edge) => !edge.isTypeOnly && edge.to.startsWith('node:'))
-        .filter((edge) => !isAllowedModule(file.path, edge.to))
-        .map((edge) => `${file.path}:${edge.line}: ${edge.to}`);
-      return [...modules, ...ambientUses(file)];
-    });
-}
-
-/** Brotli and CRC-32 are pure functions that Node computes natively. */
-const ZLIB_FILES = ['src/codec/protobuf-wire/brotli.ts', 'src/codec/bytes/crc32.ts'];
-
-function isAllowedModule(path: string, specifier: string): boolean {
-  if (PURE_NODE_MODULES.has(specifier)) return true;
-  if (specifier === 'node:buffer') return BUFFER_FILES.includes(path);
-  if (specifier === 'node:zlib') return ZLIB_FILES.includes(path);
-  return (
-    specifier === 'node:crypto' &&
-    /^src\/codec\/(.*\/)?(aes|guessable-keys|key-id|noise\/|v2\/records|[^/]*cipher)[^/]*\.ts$/.test(
-      path,
-    )
-  );
-}
-
-function ambientUses(file: SourceFile): string[] {
-  const findings: string[] = [];
-  const tree = parse(file);
-  walkNodes(tree, (node) => {
-    const name = ambientName(node);
-    if (name === null) return;
-    const { line } = tree.getLineAndCharacterOfPosition(node.getStart(tree));
-    findings.push(`${file.path}:${line + 1}: ${name}`);
+/** Whether a file has `new Date()` or `Date()`. The linter could ban only all uses of `Date`, including `Date.parse()`. */
+export function callsDate(file: SourceFile): boolean {
+  if (!/\bDate\b/.test(file.text)) return false;
+  let isFound = false;
+  walkNodes(parse(file), (node) => {
+    if (ts.isNewExpression(node) || ts.isCallExpression(node))
+      isFound ||= ts.isIdentifier(node.expression) && node.expression.text === 'Date';
   });
-  return findings;
-}
-
-function ambientName(node: ts.Node): string | null {
-  if (ts.isNewExpression(node) && node.expression.getText() === 'Date') return 'new Date';
-  if (ts.isPropertyAccessExpression(node)) {
-    const text = node.getText();
-    return AMBIENT_MEMBERS.has(text) ? text : null;
-  }
-  if (!ts.isIdentifier(node) || !AMBIENT.has(node.text)) return null;
-  const { parent } = node;
-  const isUse =
-    (ts.isCallExpression(parent) && parent.expression === node) ||
-    (ts.isPropertyAccessExpression(parent) && parent.expression === node);
-  return isUse ? node.text : null;
+  return isFound;
 }
 
 const COLUMNS = ['when', 'retry'];

@@ -125,7 +125,7 @@ function whyLeftOut({ silent }: Keeping, network: string, isSure: boolean): stri
   if (holder !== undefined)
     return `the failed member ${holder} may have newer entries: bring it back, or run networkdb forget ${holder}`;
   return isSure
-    ? 'members of 2.0 can restore only a network that one of them has joined'
+    ? 'no member has agreed to hold it'
     : 'a member that does not answer may have newer entries';
 }
 

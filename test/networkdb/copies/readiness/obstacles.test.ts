@@ -102,7 +102,6 @@ const HOLDER = {
   machine: 0,
   saves: false,
   hasEnded: false,
-  notRelease2: true,
   failure: {},
   expiresAt: 0,
 };
