@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { cpSync, existsSync, globSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import type * as Today from '../src/index.ts';
@@ -24,6 +24,7 @@ export type Released = typeof Today;
 
 const HOME = join('.scratch', 'releases');
 const PAGE_SCRIPT = join('tools', 'page', 'bundle.js');
+const NOT_COMPILED = '**/*.{js,cjs,d.ts,d.cts}';
 const COMPILER = join('node_modules', 'typescript-native', 'bin', 'tsc');
 
 const known = new Map<Release, boolean>();
@@ -75,13 +76,13 @@ export function extractRelease(release: Release, paths: readonly string[], folde
 function build(release: Release, home: string): string {
   if (existsSync(home)) return home;
   const made = `${home}-${process.pid}`;
-  extractRelease(release, ['src', 'scripts', 'tsconfig.json', 'package.json'], made);
-  execFileSync(process.execPath, [COMPILER, '-p', join(made, 'tsconfig.json'), '--noCheck'], {
-    stdio: 'pipe',
-  });
-  execFileSync(process.execPath, [resolve(made, 'scripts', 'copy-generated.js'), 'dist'], {
-    cwd: made,
-  });
+  extractRelease(release, ['src', 'tsconfig.json', 'package.json'], made);
+  // A bundle would hide the modules that tests load one by one.
+  const flags = ['--noCheck', '--noEmit', 'false', '--isolatedDeclarations', 'false'];
+  const project = ['-p', join(made, 'tsconfig.json'), '--outDir', join(made, 'dist')];
+  execFileSync(process.execPath, [COMPILER, ...project, ...flags], { stdio: 'pipe' });
+  for (const path of globSync(NOT_COMPILED, { cwd: join(made, 'src') }))
+    cpSync(join(made, 'src', path), join(made, 'dist', path));
   // No test shows the release's page in a browser, so it gets today's script and needs no bundler.
   cpSync(join('src', PAGE_SCRIPT), join(made, 'dist', PAGE_SCRIPT));
   try {
