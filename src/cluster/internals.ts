@@ -20,6 +20,7 @@ import {
   checkPresence,
   isClosedPort,
   isMember,
+  SpareStreams,
   untilGossiped,
 } from '../memberlist/index.ts';
 import { bootstrapBlockers } from './join/bootstrap-blockers.ts';
@@ -40,6 +41,7 @@ export class MemberInternals {
   readonly queries: MemberQueries;
   /** The evidence from which the layer above decides whether this node is ready. */
   readonly readiness: ReadinessEvidence;
+  readonly streams: SpareStreams;
   readonly identity: Identity;
   readonly news: News;
   readonly pings: Pings;
@@ -52,6 +54,7 @@ export class MemberInternals {
     this.#openState = openState;
     this.sender = parts.sender;
     this.longLived = parts.longLived;
+    this.streams = new SpareStreams(parts);
     this.queries = QueryClient.of(parts);
     this.readiness = {
       bootstrapBlockers: (joining) => bootstrapBlockers(parts, joining),
@@ -103,7 +106,8 @@ export class MemberInternals {
       },
       roundTripMsTo: (member) => {
         const measuredMs = parts.roundTrips.msTo(parts.table.get(member)?.address.host ?? '');
-        return Math.min(measuredMs ?? parts.prober.roundTripMs, parts.config.probe.timeoutMs);
+        const usualMs = parts.prober.roundTripMs || parts.roundTrips.lastMs;
+        return Math.min(measuredMs ?? usualMs, parts.config.probe.timeoutMs);
       },
       answers: (peer, options, done) => {
         const byStream = options.byStream && parts.config.probe.streamFallback !== false;
@@ -192,9 +196,7 @@ export class MemberInternals {
   ): () => void {
     this.#openState.assertOpen();
     assertStreamSize(this.#parts, message);
-    const timeoutMs = this.#parts.config.limits.streamTimeoutMs;
-    const options = { wantsReply: false, timeoutMs, readsBrotli };
-    return this.#parts.client.exchange(to, { type: 'user', payload: message }, options, done);
+    return this.streams.send(to, message, readsBrotli, done);
   }
 
   /**

@@ -9,10 +9,13 @@ const MAX_HOSTS = 256;
 
 /** The recent round trips to other hosts. */
 export class RoundTrips {
+  /** The estimate for the host that was measured last. */
+  lastMs = 0;
   readonly #byHost = new Map<string, { readonly latestMs: number; readonly estimateMs: number }>();
 
   note(host: string, latestMs: number): void {
     const estimateMs = Math.min(latestMs, this.#byHost.get(host)?.latestMs ?? Infinity);
+    this.lastMs = estimateMs;
     this.#byHost.delete(host);
     this.#byHost.set(host, { latestMs, estimateMs });
     if (this.#byHost.size <= MAX_HOSTS) return;

@@ -1,5 +1,6 @@
 import type { ReadinessEvidence } from '../../../cluster/index.ts';
 import type { Memberlist } from '../../../cluster/index.ts';
+import { encodeCompoundMessage } from '../../../codec/index.ts';
 import type {
   Identity,
   MemberSender,
@@ -84,6 +85,12 @@ export class MembershipBridge {
         done(error as Error);
       });
     }
+  }
+
+  /** Prepares streams for the next calls of `sendStream`. */
+  dialAhead(node: string): void {
+    const to = isNameHeld(this) ? null : this.#endpointOf(node);
+    if (to !== null) this.#memberlist?.internals.streams.dialAhead(to, encodeCompoundMessage([]));
   }
 
   get maxStreamMessageBytes(): number {

@@ -16,7 +16,7 @@ const FIRST_CHUNK_BYTES = 32_768;
 /** A fast uplink goes on with this size. */
 export const SECOND_CHUNK_BYTES = 262_144;
 const MIN_CHUNK_BYTES = 16_384;
-/** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs about three round trips. */
+/** Chunks grow up to this size. Larger chunks are more efficient, because each chunk costs up to three round trips. */
 const MAX_CHUNK_BYTES = 4_194_304;
 /** How many times larger than the last one a chunk may be. For a distant member, each chunk waits for a handshake. */
 const GROWTH = { near: 2, distant: 8 };

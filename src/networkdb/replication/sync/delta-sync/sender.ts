@@ -80,7 +80,7 @@ export class DeltaSyncSender {
       delta: new DeltaSync(selection),
       done,
       route: 'packets',
-      roundTripMs: this.#state.membership.roundTripMs,
+      roundTripMs: this.#state.membership.pings.roundTripMsTo(peer),
       askedAt: null,
       number: null,
     };
@@ -169,6 +169,7 @@ export class DeltaSyncSender {
       done,
       sendStream: (bytes, sent) => this.#streams.send(peer, bytes, sent),
     });
+    this.#streams.expect(peer);
   }
 
   #end(run: Running, result: Selection | Error): void {
