@@ -40,9 +40,17 @@ export class SpareStreams {
     const address = formatAddress(to);
     const spares = this.#spares.getOrInsert(address, new Set());
     for (let count = spares.size; count < SPARES; count += 1) {
-      const request = () => (this.#drop(address, spare), { type: 'user', payload: spare.payload } as const);
+      const request = () => (
+        this.#drop(address, spare),
+        { type: 'user', payload: spare.payload } as const
+      );
       const hold = (send: () => void): void => (spare.done ? send() : void (spare.send = send));
-      const options = { wantsReply: false, timeoutMs: config.limits.streamTimeoutMs, readsBrotli: true, hold };
+      const options = {
+        wantsReply: false,
+        timeoutMs: config.limits.streamTimeoutMs,
+        readsBrotli: true,
+        hold,
+      };
       const spare: Spare = { payload: filler, cancel: () => cancel() };
       spares.add(spare);
       const cancel = client.exchange(to, request, options, (error) => {

@@ -36,9 +36,10 @@ async function join(latencyMs: number, release: Release = TODAY) {
     await world.sleep(15_000);
     const troubles = [source, joiner].flatMap(({ node: { db }, warnings }) => [
       ...warnings,
-      ...Object.entries({ ...db.stats().membership.counters, ...db.stats().tables.counters }).filter(
-        ([name, count]) => count > 0 && /rejected|failed|malformed|unknown/i.test(name),
-      ),
+      ...Object.entries({
+        ...db.stats().membership.counters,
+        ...db.stats().tables.counters,
+      }).filter(([name, count]) => count > 0 && /rejected|failed|malformed|unknown/i.test(name)),
     ]);
     assert.deepEqual(troubles, []);
     return tookMs / (2 * latencyMs);
@@ -51,23 +52,31 @@ slow('the later chunks for a distant joiner wait for no handshake of their own',
   assert.ok(roundTrips < 12, `${roundTrips} round trips`);
 });
 
-slow('a joiner of the last release takes such streams, used or not', needs(LAST_RELEASE), async () => {
-  const roundTrips = await join(100, LAST_RELEASE);
-  assert.ok(roundTrips < 12, `${roundTrips} round trips`);
-});
+slow(
+  'a joiner of the last release takes such streams, used or not',
+  needs(LAST_RELEASE),
+  async () => {
+    const roundTrips = await join(100, LAST_RELEASE);
+    assert.ok(roundTrips < 12, `${roundTrips} round trips`);
+  },
+);
 
-slow('a distant member that joins 200 networks gets both answers within eight round trips', async () => {
-  await simulate({ nodes: 1, config, network: { latencyMs: 50 } }, async (world) => {
-    const names = Array.from({ length: 200 }, (_, at) => `tenant-${at}`);
-    for (const name of names) (await world.node('n1').db.joinNetwork(name)).table('t', utf8()).set('k', 'v');
-    const { db } = await world.spawn();
-    await world.sleep(10_000);
-    const began = world.now;
-    const networks = await Promise.all(names.map((name) => db.joinNetwork(name)));
-    assert.ok(world.now - began < 850, `${world.now - began} ms`);
-    assert.ok(networks.every((network) => network.table('t', utf8()).has('k')));
-  });
-});
+slow(
+  'a distant member that joins 200 networks gets both answers within eight round trips',
+  async () => {
+    await simulate({ nodes: 1, config, network: { latencyMs: 50 } }, async (world) => {
+      const names = Array.from({ length: 200 }, (_, at) => `tenant-${at}`);
+      for (const name of names)
+        (await world.node('n1').db.joinNetwork(name)).table('t', utf8()).set('k', 'v');
+      const { db } = await world.spawn();
+      await world.sleep(10_000);
+      const began = world.now;
+      const networks = await Promise.all(names.map((name) => db.joinNetwork(name)));
+      assert.ok(world.now - began < 850, `${world.now - began} ms`);
+      assert.ok(networks.every((network) => network.table('t', utf8()).has('k')));
+    });
+  },
+);
 
 slow('nothing is dialled ahead for a near joiner', async () => {
   await simulate({ config, network: { latencyMs: 1 } }, async (world) => {
