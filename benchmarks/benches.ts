@@ -13,7 +13,6 @@ import { idleNetworks, joinsAtOnce, joinsInTurn } from './clusters/networks.benc
 import { LOAD_BENCHES } from './brokers/workloads.ts';
 import { manyCreates } from './clusters/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
-import { besideMap } from './situations/beside-map.bench.ts';
 import { loss } from './situations/loss.bench.ts';
 import { scale } from './situations/scale.bench.ts';
 
@@ -49,7 +48,6 @@ export const BENCHES: readonly AnyBench[] = [
   ...TABLE_BENCHES,
   ...CLUSTER_BENCHES,
   ...LOAD_BENCHES,
-  besideMap,
   loss,
   scale,
 ];

@@ -1,14 +1,12 @@
 import type { Row, Unit } from '../rows.ts';
 
-/* The rows that have no peer program: local calls, packet loss and large clusters. */
+/* The rows that have no peer program: packet loss and large clusters. */
 
 type Line = readonly [name: string, figure: string, unit: Unit, limit?: number];
 
-const SIMULATED = ['loss', 'scale'];
-
 function rowsOf(bench: string, size: number, lines: readonly Line[]): Row[] {
   return lines.map(([name, figure, unit, limit]) => ({
-    ...{ name, bench, size, figure, unit, target: null, isSimulated: SIMULATED.includes(bench) },
+    ...{ name, bench, size, figure, unit, target: null, isSimulated: true },
     ...(figure.includes('.') && { part: figure.slice(0, figure.indexOf('.')) }),
     ...(limit !== undefined && { limit }),
   }));
@@ -47,29 +45,8 @@ function mainJob(size: number): Row[] {
   return rowsOf('scale', size, lines).map((row) => ({ ...row, name: `${members}, ${row.name}` }));
 }
 
-const CALLS = [
-  ['has()', 'has', 1.5],
-  ['has() of an absent key', 'absent', 1.5],
-  ['get() of JSON', 'json', 1.5],
-  ['get() of bytes', 'bytes', 1.2],
-  ['entries(), for each', 'iterate', 2.5],
-  ['set()', 'set', 4.5],
-] as const;
-
-const toMap = (keys: string, part: string): Line[] =>
-  CALLS.map(([call, figure]) => [`${keys}: ${call}, to a Map`, `${part}.${figure}`, 'times']);
-
 /** In run order. */
 export const SITUATION_ROWS: readonly Row[] = [
-  ...rowsOf('beside-map', 2_000, toMap('2,000 keys', 'latin')),
-  ...rowsOf('beside-map', 100_000, [
-    ...CALLS.flatMap(([call, figure, limit]): Line[] => [
-      [`100,000 keys: ${call}`, `latin.${figure}Ns`, 'ns'],
-      [`100,000 keys: ${call}, to a Map`, `latin.${figure}`, 'times', limit],
-    ]),
-    ...toMap('100,000 Chinese keys', 'chinese'),
-  ]),
-  ...rowsOf('beside-map', 1_000_000, toMap('1,000,000 keys', 'latin')),
   ...rowsOf('loss', 5, [
     ['a write at 10/s: packets', 'packets', 'times', 7.1],
     ['a write at 0.1 % loss: packets, to no loss', 'slight.ratio', 'times', 1.05],
