@@ -5,7 +5,10 @@ import { entryBytes } from './table-bytes.ts';
 
 /*
  * Decides which tombstone or expired stub is evicted when tombstones and stubs together take too many bytes. It picks
- * the table in which they take the most bytes, and there the one with the earliest Lamport time.
+ * the one that has the most bytes of later ones in its table, which is the earliest of a table with many.
+ *
+ * Its own bytes do not count. So a tombstone that stays always ranks before all that it pushes out or back, and repairs
+ * that offer the same ones again and again come to an end. Otherwise those of unequal sizes would take turns.
  *
  * That order is the same on every member. An order by expiry is not, because each member counts down by its own clock.
  * Members would then keep different ones, and repair the difference until all had expired.
@@ -70,7 +73,7 @@ export class TombstoneBudget {
     this.#byBytes.delete(share);
   }
 
-  /** Whether a stored tombstone is among the next `count` that are evicted to meet the budget. */
+  /** Whether a stored tombstone cannot stay, even if up to `count` others are evicted before it. */
   wouldEvict(tombstone: Tombstone, count: number): boolean {
     const before: Tombstone[] = [];
     let next = this.surplus;
@@ -80,7 +83,7 @@ export class TombstoneBudget {
       next = this.surplus;
     }
     for (const each of before) this.add(each);
-    return next === tombstone;
+    return next !== undefined && !this.#isNeeded(tombstone);
   }
 
   /** Whether a new tombstone fits, or another would be evicted before it. */
@@ -90,9 +93,9 @@ export class TombstoneBudget {
     if (heaviest === undefined || this.#bytes + bytes <= this.#maxBytes) return true;
     if (this.#isNeeded(offered)) return true;
     const own = this.#byTable.get(offered);
-    const lead = (own?.bytes ?? 0) + bytes - heaviest.bytes;
-    if (lead < 0 || (own !== undefined && isEarlier(firstOf(own), offered))) return true;
-    return lead === 0 && isEarlier(firstOf(heaviest), offered);
+    if (own !== undefined && isEarlier(firstOf(own), offered)) return true;
+    const lead = (own?.bytes ?? 0) - laterBytes(heaviest);
+    return lead < 0 || (lead === 0 && isEarlier(firstOf(heaviest), offered));
   }
 
   #count(share: Share, bytes: number): void {
@@ -109,7 +112,13 @@ export function isEarlier(a: Ranked, b: Ranked): boolean {
 }
 
 function givesWayBefore(a: Share, b: Share): boolean {
-  return a.bytes === b.bytes ? isEarlier(firstOf(a), firstOf(b)) : a.bytes > b.bytes;
+  const lead = laterBytes(a) - laterBytes(b);
+  return lead === 0 ? isEarlier(firstOf(a), firstOf(b)) : lead > 0;
+}
+
+/** The bytes of all but the earliest tombstone of a table. */
+function laterBytes(share: Share): number {
+  return share.bytes - bytesOf(firstOf(share));
 }
 
 function firstOf({ queue }: Share): Tombstone {

@@ -118,30 +118,6 @@ slow(
   },
 );
 
-// Which table gives way depends on the tombstones that are held, so those of unequal sizes can push each other out in a circle.
-// @shows defect-1
-test('a member at maxBytes keeps fetching tombstones of two tables that push each other out', async () => {
-  await simulate({ nodes: 1 }, async (world) => {
-    const { db } = await world.spawn({ config: { limits: { maxBytes: 1_000 } } });
-    const warnings = new Set<string>();
-    db.on('warning', ({ code }) => warnings.add(code));
-    const [unlimited] = await joinAll(world);
-    const sizes = { a: [250, 20, 250], b: [380, 190, 240, 120, 190] };
-    for (const [name, values] of Object.entries(sizes)) {
-      for (const [key, length] of values.entries()) {
-        unlimited!.table(name).set(`${key}`.padEnd(length + 1), new Uint8Array(0));
-        unlimited!.table(name).delete(`${key}`.padEnd(length + 1));
-      }
-    }
-    const fetched = (): number => db.stats().tables.counters['tables.comparisons.fetched'] ?? 0;
-    await world.sleep(60_000);
-    const before = fetched();
-    await world.sleep(10_000);
-    assert.ok(fetched() - before >= 10, `${fetched() - before} fetched`);
-    assert.ok(warnings.has('WARN_LIMIT'));
-  });
-});
-
 // @shows limit-14
 test('entries beyond maxEntries end with their writer, whose stop rejects', async () => {
   await simulate({ nodes: 2, config: { limits: { maxEntries: 2 } } }, async (world) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import type { TableOptions } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
+import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { seedsUpTo, slow } from '../../support/slow.ts';
 import { joinAll } from '../copies/readiness/replicas.ts';
@@ -131,16 +132,50 @@ test('dropping an expired entry warns only while an older value of its key could
 test('a tombstone that the budget evicts at once pushes out no other', async () => {
   await simulate({ nodes: 1, config: { limits: { maxBytes: 1_000 } } }, async (world) => {
     const { db } = world.node('n1');
-    const network = await db.joinNetwork('prod');
-    for (const [name, key] of [
-      ['a', '1'.repeat(450)],
-      ['a', '2'.repeat(450)],
-      ['b', '3'.repeat(600)],
-    ] as const) {
-      const table = network.table(name, utf8(), { lifetime: 'network' });
+    const table = (await db.joinNetwork('prod')).table('t', utf8(), { lifetime: 'network' });
+    // The last would have to push out more than one write may.
+    for (const key of [...Array.from({ length: 300 }, (_, at) => `${100 + at}`), 'k'.repeat(900)]) {
       table.set(key, '');
       table.delete(key);
     }
-    assert.equal(db.stats().tables.tombstones, 2);
+    assert.equal(db.stats().tables.tombstones, 300);
   });
+});
+
+/** How many tombstones a member at `maxBytes` still fetches after a minute beside one without that limit. */
+async function stillFetched(keyLengths: readonly (readonly number[])[]): Promise<number> {
+  const { value } = await simulate({ nodes: 1 }, async (world) => {
+    const { db } = await world.spawn({ config: { limits: { maxBytes: 1_000 } } });
+    db.on('warning', () => undefined);
+    const [unlimited] = await joinAll(world);
+    for (const [name, lengths] of keyLengths.entries()) {
+      for (const [key, length] of lengths.entries()) {
+        unlimited!.table(`t${name}`).set(`${key}`.padEnd(length), new Uint8Array(0));
+        unlimited!.table(`t${name}`).delete(`${key}`.padEnd(length));
+      }
+    }
+    const fetched = (): number => db.stats().tables.counters['tables.comparisons.fetched'] ?? 0;
+    await world.sleep(60_000);
+    const before = fetched();
+    await world.sleep(30_000);
+    return fetched() - before;
+  });
+  return value;
+}
+
+test('tombstones of unequal sizes do not push each other out in a circle', async () => {
+  const keyLengths = [
+    [251, 21, 251],
+    [381, 191, 241, 121, 191],
+  ];
+  assert.equal(await stillFetched(keyLengths), 0);
+});
+
+slow('repairs stop fetching tombstones, whatever their sizes', async () => {
+  for (const seed of seedsUpTo(30)) {
+    const random = new SeededRandom(seed);
+    const some = <T>(make: () => T): T[] => Array.from({ length: 2 + randomBelow(random, 5) }, make);
+    const keyLengths = some(() => some(() => 1 + randomBelow(random, 500)));
+    assert.equal(await stillFetched(keyLengths), 0, `seed ${seed}`);
+  }
 });
