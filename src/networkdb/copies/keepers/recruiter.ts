@@ -1,4 +1,4 @@
-import { announcesFile, encodeKeepRequest, WRITES_KIND } from '../../../codec/index.ts';
+import { announcesFile, encodeKeepRequest, profileOf, WRITES_KIND } from '../../../codec/index.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
@@ -24,8 +24,8 @@ import { hasRecentDeletes } from './wipes.ts';
  * or failing that at another address, or in another process. Holders that flushes pass over (`flush/keeper-waits.ts`)
  * count as none.
  *
- * It prefers the furthest member, then one that has not refused or failed lately, then one with a tables file, and
- * then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the cluster.
+ * It prefers the furthest member, then one that has not refused or failed lately, one with a tables file, one with
+ * another tag `zone`, and then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the cluster.
  * A network's first keeper is no newcomer, which may be a job. A later one may be, or a deploy would move all copies
  * to the members that it stops next.
  */
@@ -407,6 +407,7 @@ export class Recruiter {
         apart(state, localName, member) < APART.address,
         this.#isDoubted(member),
         !this.#hasFile(member),
+        this.#zoneOf(member) === this.#zoneOf(localName),
         newcomers?.has(member) === true,
         member < first,
       ].reduce((rank, isWorse) => 2 * rank + Number(isWorse), 0);
@@ -452,5 +453,10 @@ export class Recruiter {
   #hasFile(member: string): boolean {
     const metadata = this.#parts.state.nodes.get(member)?.metadata;
     return metadata !== undefined && announcesFile(metadata);
+  }
+
+  #zoneOf(member: string): string | undefined {
+    const metadata = this.#parts.state.nodes.get(member)?.metadata;
+    return metadata && profileOf(metadata).tags['zone'];
   }
 }

@@ -51,6 +51,14 @@ test('two members on one machine get a keeper on another', async () => {
   });
 });
 
+test('among other machines, one in another zone is asked first', async () => {
+  await simulate({}, async (world) => {
+    const [writer] = await world.spawnMany(2, { config: { tags: { zone: 'a' } } });
+    const other = await world.spawn({ config: { tags: { zone: 'b' } } });
+    assert.deepEqual(await confirmOn(writer!), [other.name]);
+  });
+});
+
 test('members at one address are on one machine, whatever ids they announce', async () => {
   await simulate({}, async (world) => {
     const writer = await world.spawn({ machine: 'sandbox 1' });
