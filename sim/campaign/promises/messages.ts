@@ -84,7 +84,6 @@ export const MESSAGE_RULES: readonly Rule[] = [
           if (arrivals(message, life) !== undefined) continue;
           // Members that have only just joined need not know of each other yet.
           if (Math.max(enteredAt(stay), enteredAt(sender)) > message.atMs - KNOWN_MS) continue;
-          if (mayBeRefused(history, stay, message)) continue;
           if ((toldAt.get(life.id) ?? 0) > message.n) continue;
           yield `${life.id} never got ${messageText(message)}, and no messagesLost after it`;
         }
@@ -194,12 +193,6 @@ function* listenersOf(
     const endMs = (deaf ?? stay.over)?.atMs ?? Infinity;
     if (endMs >= untilMs && (to ?? stay.life.name) === stay.life.name) yield [stay, listening];
   }
-}
-
-/** Whether a member is still joining under a name that another process has had. It is then told of no loss (`defect-4`). */
-function mayBeRefused(history: History, stay: Stay, message: Event): boolean {
-  if (during(stay, 'ready').some(({ n }) => n < message.n)) return false;
-  return [...history.lives.values()].some((it) => it !== stay.life && it.name === stay.life.name);
 }
 
 /** Whether the call said that nothing was sent. */

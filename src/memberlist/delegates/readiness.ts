@@ -8,6 +8,8 @@ export interface ReadinessDelegate {
   readyMember(): 'known' | 'unread' | 'none';
   /** `Identity.nameHolder()` has changed. */
   onNameHolder(): void;
+  /** A member does not accept this node yet, because it lists another process under its name. */
+  onNameRefused(): void;
   /** The cluster still lists an earlier process with this node's name and address as a member. */
   onPredecessor(): void;
   /** `Suspicions.silentMembers()` has changed. @param heard - the member that answers again, if that is the change */

@@ -89,6 +89,10 @@ export class NameConflictResolver {
     if (listed === undefined || this.#isStopped) return;
     const address = endpointOf(listed.address, listed.port);
     const isOurStart = listed.startId.length > 0 && equalBytes(listed.startId, local.startId);
+    // Without a start id, a failed member keeps its name for a while (`claims/claims.ts`).
+    const keepsName = isMember(listed) || (listed.state === 'dead' && listed.startId.length === 0);
+    if (keepsName && address !== null && !isOurStart && !sameAddress(address, local.address))
+      this.#context.delegates.readiness?.onNameRefused();
     if (address === null || !isMember(listed)) return this.#release();
     if (isOurStart || sameAddress(address, local.address)) {
       if (this.#isAsked(dialled)) this.#release();

@@ -489,14 +489,15 @@ const STORIES: Readonly<Record<string, (s: Story, isKept: boolean) => void>> = {
     s.tell('a', { kind: 'end', isKilled: true });
     if (isKept) s.tell('b', { kind: 'lost', from: 'b', to: 'b', reason: 'missed' });
   },
-  'doubted: a joiner with a new name misses a message': (s, isKept) => {
+  'doubted: a joiner under a used name misses a message': (s, isKept) => {
     s.tell('b', { kind: 'end', isKilled: true });
-    s.tell('d', { kind: 'start', name: isKept ? 'b' : 'd', release: TODAY, disk: null });
+    s.tell('d', { kind: 'start', name: 'b', release: TODAY, disk: null });
     s.tell('d', { kind: 'member' });
     s.enter('d', false);
     s.listen('d');
     s.wait(10_000);
     s.send('1');
+    if (isKept) s.tell('d', { kind: 'lost', from: 'b', to: 'b', reason: 'missed' });
   },
   'unread: the sender is not told': (s, isKept) => {
     s.send('1', 'b');

@@ -19,6 +19,7 @@ import { RETRY_MS } from './seed-wait.ts';
 interface Parts extends Pick<StandingParts, 'bulkSync'>, Pick<Replication, 'router'> {
   readonly state: StandingContext & Uses<'joinPackets' | 'networkClock'>;
   readonly clusterGossip: Pick<ClusterGossip, 'announceNetwork'>;
+  readonly channels: { readonly doubts: { becameReady(): void } };
   readonly inbound: { readonly isMerging: boolean };
   readonly unknown: Pick<StandingParts, 'mayBeOn' | 'ask'>;
   readonly rounds: Pick<SyncRounds, 'isSyncing' | 'joinSync'>;
@@ -74,6 +75,7 @@ export class Standings {
           this.#readyAt = own.copy.since;
           this.#warnings.end(own.network);
           this.mistakenNames.becameReady();
+          parts.channels.doubts.becameReady();
         }
         this.#announce(own);
       },

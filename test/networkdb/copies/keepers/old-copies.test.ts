@@ -162,7 +162,6 @@ for (const forget of [false, true]) {
   });
 }
 
-// @shows defect-3
-test('the only tables file undoes a last delete that the other hosts have dropped', async () => {
-  assert.deepEqual(await afterLongStop({ tables }, 300_000, true), [['n2'], 'deny']);
+test('hosts without a file keep a last delete for as long as those with one', async () => {
+  assert.deepEqual(await afterLongStop({ tables }, 300_000, true), [[], undefined]);
 });

@@ -278,8 +278,7 @@ slow(
   },
 );
 
-// @shows defect-4
-test("a subscriber whose name Go's wire still refuses misses a message without a report", async () => {
+test("a subscriber whose name Go's wire still refuses is told of what it has missed, after the last loss", async () => {
   await simulate({ nodes: 2, config: { wire: 'memberlist' } }, async (world) => {
     const [sender, former] = await Promise.all(world.nodes.map((node) => reader(node)));
     former!.node.crash();
@@ -291,9 +290,10 @@ test("a subscriber whose name Go's wire still refuses misses a message without a
     network.channel('changed', utf8()).subscribe(({ message }) => heard.push(message));
     await world.sleep(5_000);
     await sender!.channel.publish('early');
+    assert.deepEqual(heard, []);
     await world.sleep(120_000);
     await sender!.channel.publish('late');
     await world.sleep(1_000);
-    assert.deepEqual(heard, ['late']);
+    assert.deepEqual(heard, ['a report', 'late']);
   });
 });
