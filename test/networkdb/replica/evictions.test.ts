@@ -174,7 +174,8 @@ test('tombstones of unequal sizes do not push each other out in a circle', async
 slow('repairs stop fetching tombstones, whatever their sizes', async () => {
   for (const seed of seedsUpTo(30)) {
     const random = new SeededRandom(seed);
-    const some = <T>(make: () => T): T[] => Array.from({ length: 2 + randomBelow(random, 5) }, make);
+    const some = <T>(make: () => T): T[] =>
+      Array.from({ length: 2 + randomBelow(random, 5) }, make);
     const keyLengths = some(() => some(() => 1 + randomBelow(random, 500)));
     assert.equal(await stillFetched(keyLengths), 0, `seed ${seed}`);
   }

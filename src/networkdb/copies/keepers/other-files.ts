@@ -75,7 +75,10 @@ export class OtherFiles {
     const silent = outnumberingHolders(this.#state, network).filter((it) => it.saves);
     if (silent.length > 0) this.#withSilent.add(network);
     for (const holder of silent) this.#checkPort(holder);
-    const count = silent.length + holders.filter((it) => this.#saves(network, it)).length;
+    // A keeper saves its copy as soon as it has one. Until then, its file may know nothing of the network.
+    const hasCopy = (it: string): boolean => attachments.peer(it, network)?.keeps !== 'fetching';
+    const count =
+      silent.length + holders.filter((it) => this.#saves(network, it) && hasCopy(it)).length;
     const isSure = isReady(own.copy) && own.copy.name !== 'unwitnessed';
     if (isSure || count > 0) replica.fileMarks.setOtherFiles(network, count);
   }

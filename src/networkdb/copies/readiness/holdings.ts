@@ -82,11 +82,13 @@ export class Holdings {
    * one, nobody would know that there is something to wait for. So it tells some members of the cluster at once.
    */
   stored(network: string): void {
-    const { attachments, clock, localName, nodes, random } = this.#state;
+    const { attachments, clock, localName, nodes, random, replica, store } = this.#state;
     const own = attachments.held(network);
     if (own === undefined || own.holdsLasting === true) return;
     own.holdsLasting = true;
     this.#held.add(network);
+    // The other files are about to count this one, and would wait for it after a power cut.
+    replica.disk?.whenSaved(network, store.putCount, () => undefined);
     if (!this.#announce(own) || attachments.holderCount(network) > 1) return;
     const others = nodes
       .names('active')

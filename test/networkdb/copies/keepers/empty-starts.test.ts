@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { Network } from '../../../../src/index.ts';
 import type { World } from '../../../../src/simulator/index.ts';
-import { slow, smallOr } from '../../../support/slow.ts';
+import { quickOr, slow, smallOr } from '../../../support/slow.ts';
 import type { Fleet } from './fleet.ts';
 import { withFleet } from './fleet.ts';
 import { policies } from './tenant.ts';
@@ -132,21 +132,27 @@ slow('beside one host that stays down, it starts a new network at once', async (
   });
 });
 
-// @shows defect-2
-test("a power cut right after a network's first flush leaves its keepers old", async () => {
-  await withFleet(3, async (world, hosts) => {
-    const [writer, , joiner] = hosts;
-    const fresh = await writer.db.joinNetwork('fresh');
-    for (const value of ['first', 'second']) {
-      policies(fresh).set('secret', value);
-      await fresh.flush();
-      await world.sleep(100);
+for (const second of ['keeper', 'member']) {
+  test(`a power cut right after a network's first flush leaves no old keepers, beside a ${second}`, async () => {
+    for (const pauseMs of quickOr([100], [0, 10, 30, 60, 100, 400, 900])) {
+      await withFleet(3, async (world, hosts) => {
+        const [writer, other, joiner] = hosts;
+        const fresh = await writer.db.joinNetwork('fresh');
+        if (second === 'member') await other.db.joinNetwork('fresh');
+        await world.sleep(2_000);
+        for (const value of ['first', 'second']) {
+          policies(fresh).set('secret', value);
+          await fresh.flush();
+          await world.sleep(pauseMs);
+        }
+        for (const it of hosts) it.crash();
+        for (const it of hosts) await it.start();
+        await world.sleep(40_000);
+        for (const it of hosts.slice(1)) world.cut(writer.address, it.address);
+        await world.sleep(10_000);
+        const joined = await joiner.db.joinNetwork('fresh', { timeoutMs: 5_000 });
+        assert.deepEqual([policies(joined).get('secret'), joiner.warnings], ['second', []]);
+      });
     }
-    for (const it of hosts) it.crash();
-    for (const it of hosts) await it.start();
-    await world.sleep(40_000);
-    for (const it of hosts.slice(1)) world.cut(writer.address, it.address);
-    await world.sleep(10_000);
-    await assert.rejects(joiner.db.joinNetwork('fresh', { timeoutMs: 5_000 }), /may still run/);
   });
-});
+}

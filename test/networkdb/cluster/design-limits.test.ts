@@ -8,8 +8,8 @@ import { quickOr, slow } from '../../support/slow.ts';
 import { joinAll } from '../copies/readiness/replicas.ts';
 
 /*
- * Shows the known defects and the limits that `docs/reference/guarantees.md` lists. If one of these tests fails because the defect
- * has been fixed, remove it from that page, and its allowance from `sim/campaign/`.
+ * Shows limits of the design that `docs/reference/guarantees.md` lists. If one of these tests fails because its limit has
+ * gone, remove it from that page, and its allowance from `sim/campaign/`.
  */
 
 // @shows limit-11
