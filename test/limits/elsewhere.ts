@@ -22,6 +22,11 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
   'second copies of other networks': [
     ['networkdb/copies/keepers/keepers', 'outgrows every budget'],
   ],
+  // Batches pass again once the earlier ones have ended.
+  'batches of the last 15 minutes': [
+    ['networkdb/batches/spread', 'past their own limit batches throw'],
+    ['networkdb/batches/spread', 'ends its oldest records early'],
+  ],
   // The oldest give way, and later writes and deletes still work.
   'keys and values of deleted and expired entries': [
     ['networkdb/replica/evictions', 'stay within a budget of their own'],

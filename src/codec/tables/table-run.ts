@@ -34,6 +34,7 @@ export function canFollow(last: KeptTableEvent, event: KeptTableEvent): boolean 
     event.kind === last.kind &&
     event.residualReapSeconds === last.residualReapSeconds &&
     isSameHistory(event.history, last.history) &&
+    (event.batch ?? 0) === (last.batch ?? 0) &&
     typeof time === 'number' &&
     typeof last.time === 'number' &&
     time >= last.time &&

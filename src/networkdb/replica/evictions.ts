@@ -9,6 +9,7 @@ import { REMOVAL_BYTES } from '../store/store.ts';
 import { dateOfTime } from '../store/table-clock.ts';
 import type { IsNeeded } from '../store/tombstone-budget.ts';
 import { TombstoneBudget } from '../store/tombstone-budget.ts';
+import type { BatchRecords } from './batch-records.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Attachments } from './peers/attachments.ts';
 
@@ -24,6 +25,7 @@ import type { Attachments } from './peers/attachments.ts';
 
 type Context = Pick<NodeServices, 'clock' | 'limits' | 'options'> & {
   readonly attachments: Attachments;
+  readonly batches: BatchRecords;
   readonly countdown: ReaperClock;
   readonly versionVectors: VersionVectors;
   readonly store: EntryStore;
@@ -59,7 +61,7 @@ export class Evictions {
     const { maxTombstones } = options.limits;
     if (store.tombstoneCount > maxTombstones) limits.reached('maxTombstones');
     const surplus = store.tombstones.surplus(maxTombstones);
-    if (surplus !== undefined) this.#evict(surplus);
+    if (surplus !== undefined) this.evict(surplus);
     // A tombstone that cannot stay must not push out others first. Repairs would fetch them all again, without end.
     if (
       added instanceof Tombstone &&
@@ -81,16 +83,18 @@ export class Evictions {
     // none of them can return, so its expired stub is no loss.
     if (next.isDeleted || next.history.outlasts > (clock.wallTime?.() ?? clock.now()))
       limits.tombstoneBytesReached();
-    this.#evict(next);
+    this.evict(next);
     return true;
   }
 
-  #evict(tombstone: StoredEntry): void {
-    const { versionVectors, store } = this.#state;
-    store.remove(tombstone);
+  /** Removes a tombstone, unless the record of a batch could bring its entry back. */
+  evict(tombstone: Tombstone): void {
+    const { batches, versionVectors, store } = this.#state;
     // An expired stub with `outlasts` replaced an older write that had a later deadline. Like a tombstone, it keeps
     // that write from returning, so its eviction must be recorded too.
     const hasEndedOthers = tombstone.isDeleted || tombstone.history.outlasts > 0;
+    if (hasEndedOthers && batches.writes(tombstone)) return batches.spare(tombstone);
+    store.remove(tombstone);
     if (!hasEndedOthers) return;
     if (isLasting(tombstone.keyspace)) versionVectors.noteEvicted(tombstone, tombstone.time);
     this.#onEvicted(tombstone);

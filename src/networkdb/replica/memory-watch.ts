@@ -12,7 +12,7 @@ import type { Uses } from './context.ts';
  * the writer may refuse a write, which it does at `limits.maxBytes`.
  */
 
-type Context = Uses<'store' | 'warn'>;
+type Context = Uses<'replica' | 'store' | 'warn'>;
 
 /** The memory that an entry takes besides its key and value: its object, and its place in the store's two indexes. */
 const ENTRY_OVERHEAD_BYTES = 300;
@@ -84,6 +84,8 @@ export class MemoryWatch {
   get #tablesBytes(): number {
     const { bytes, occupied, tombstoneCount } = this.#state.store;
     const overhead = ENTRY_OVERHEAD_BYTES * (occupied + tombstoneCount);
-    return bytes.live + bytes.ended + overhead + this.indexBytes;
+    return (
+      bytes.live + bytes.ended + overhead + this.indexBytes + this.#state.replica.batches.bytes
+    );
   }
 }

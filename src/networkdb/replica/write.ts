@@ -1,11 +1,12 @@
 import { encodeCompoundMessage, encodeTableEventMessage } from '../../codec/index.ts';
 import type { KeptTableEvent } from '../../codec/index.ts';
+import { isBatchRecord } from '../store/batches.ts';
 import { isLasting } from '../store/keyspaces.ts';
 import type { Uses } from './context.ts';
 import type { EntryLocation, StoredEntry } from '../store/entry.ts';
 
 /** The state that is needed to encode a stored entry. */
-export type StoreContext = Uses<'countdown' | 'options' | 'store'>;
+export type StoreContext = Uses<'countdown' | 'options' | 'replica' | 'store'>;
 
 /** A write on its way to other members. The send queues of all recipients share this one object. */
 export interface Write extends EntryLocation {
@@ -52,9 +53,9 @@ export function currentWrite(
   return { keyspace, table, key, message: encodeTableEventMessage(eventOf(state, entry)), at };
 }
 
-/** Converts an entry to an event that carries its remaining retention. */
+/** Converts an entry to an event that carries its remaining retention, and the mark of its batch. */
 export function eventOf(
-  { countdown, options }: Uses<'countdown' | 'options'>,
+  { countdown, options, replica }: Uses<'countdown' | 'options' | 'replica'>,
   entry: StoredEntry,
 ): KeptTableEvent {
   const { time, owner, keyspace, table, key, value, isDeleted, expiresAt } = entry;
@@ -62,6 +63,8 @@ export function eventOf(
   // The remaining retention shrinks only when the reaper ticks. An entry that nodes kept passing to each other between
   // their ticks would never expire, so each hop subtracts one tick.
   const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
+  const retentionSeconds = hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0;
+  const record = replica.batches.recordOf(entry);
   return {
     kind: isDeleted ? 'delete' : 'create',
     time,
@@ -70,8 +73,11 @@ export function eventOf(
     table,
     key,
     value,
-    residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
+    residualReapSeconds: isBatchRecord(entry)
+      ? replica.batches.secondsLeft(entry)
+      : retentionSeconds,
     history: entry.history,
     serial: entry.serial,
+    batch: record === undefined ? 0 : Number(record.key),
   };
 }

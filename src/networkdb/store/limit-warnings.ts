@@ -6,12 +6,12 @@ type PeerLimit = Exclude<keyof TableLimits, 'maxBytes' | 'maxKeptBytes'>;
 
 /** Reports limits that are reached. */
 export class LimitWarnings {
-  readonly #limits: TableLimits;
+  readonly #limits: TableLimits & Record<PeerLimit, number>;
   readonly #warn: TableWarnings;
   /** The limit that most recently refused an entry. */
   #refusing: PeerLimit | null = null;
 
-  constructor(limits: TableLimits, warn: TableWarnings) {
+  constructor(limits: TableLimits & Record<PeerLimit, number>, warn: TableWarnings) {
     this.#limits = limits;
     this.#warn = warn;
   }

@@ -1,4 +1,5 @@
 import { StateError, utf8Length } from '../../runtime/index.ts';
+import { BATCH_TABLE } from './batches.ts';
 
 /*
  * Names of networks, tables, channels and keys. They are sent as UTF-8 and matched exactly, so they
@@ -32,7 +33,8 @@ export function isValidName(kind: NameKind, name: string): boolean {
  * @throws StateError with `ERR_NAME_INVALID`
  */
 export function checkName(kind: NameKind, name: string, allowSlash = true): void {
-  const problem = typeof name === 'string' ? problemOf(kind, name, allowSlash) : 'must be text';
+  let problem = typeof name === 'string' ? problemOf(kind, name, allowSlash) : 'must be text';
+  if (kind === 'table' && name === BATCH_TABLE) problem = 'is reserved for the records of batches';
   if (problem === null) return;
   throw new StateError('ERR_NAME_INVALID', `the name of a ${kind} ${problem}`, {
     kind,

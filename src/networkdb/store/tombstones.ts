@@ -65,6 +65,7 @@ export class Tombstones {
   readonly #lasting = new Shares(() => new Heap<Tombstone>(isOlder, 'index'));
   /** Tombstones that expire by this time are excluded from the checksums, since members reap at different times. */
   #lateUntil = 0;
+  readonly #exempt = new Set<Tombstone>();
 
   get size(): number {
     return this.#expiring.size + this.#lasting.size;
@@ -79,8 +80,15 @@ export class Tombstones {
 
   /** Removes a tombstone that was added. */
   delete(tombstone: Tombstone): void {
+    if (this.#exempt.size > 0 && this.#exempt.delete(tombstone)) return;
     (isPermanent(tombstone) ? this.#lasting : this.#expiring).delete(tombstone);
     this.budget?.delete(tombstone);
+  }
+
+  /** Takes a stored tombstone out of the limits and the reaper's reach. The caller must see to its removal. */
+  exempt(tombstone: Tombstone): void {
+    this.delete(tombstone);
+    this.#exempt.add(tombstone);
   }
 
   /** The tombstone to evict, if there are too many. */

@@ -1,5 +1,5 @@
 import type { NetworkDBConfig, StoredEntry } from '../../networkdb/index.ts';
-import { entryLimit } from '../../networkdb/index.ts';
+import { isBatchRecord, entryLimit } from '../../networkdb/index.ts';
 import type { AttachmentFact, SizeFact } from './facts.ts';
 
 /*
@@ -17,6 +17,8 @@ export class Growth {
   readonly #ofPeer = new Map<string, Set<string>>();
   /** How many peers each network has. */
   readonly #peers = new Map<string, number>();
+  /** The record of the latest batch, which its writes follow. */
+  #record: StoredEntry | null = null;
 
   constructor(localName: string, limits: Limits) {
     this.#localName = localName;
@@ -35,7 +37,10 @@ export class Growth {
     const valueBytes = entry.isDeleted ? 0 : entry.value.length;
     const facts = [kept(at, 'bytes of one value', valueBytes, maxValueBytes)];
     // Local writes are never rejected, and replacing an entry does not add one.
-    if (isNew && !entry.isDeleted && entry.owner !== this.#localName) {
+    if (isBatchRecord(entry)) this.#record = entry;
+    // A batch is admitted as a whole, so its writes may exceed the limit.
+    const isOfBatch = entry.time === this.#record?.time && entry.owner === this.#record.owner;
+    if (isNew && !entry.isDeleted && !isOfBatch && entry.owner !== this.#localName) {
       const most = entryLimit(maxEntries, entry);
       facts.push(kept(at, 'entries after accepting one from a peer', occupied, most));
     }

@@ -8,6 +8,7 @@ import type {
   StoredEntry,
 } from '../../networkdb/index.ts';
 import {
+  isBatchRecord,
   inspect,
   isExpiring,
   isLasting,
@@ -131,8 +132,10 @@ export function watchNode(
       stored: (entry, isNew, occupied) => {
         checksums.changed(entry.keyspace);
         const isHidden = entry.group.state === 'hidden';
-        if (isExpiring(entry.keyspace)) report(expiring(entry));
-        else if (isLasting(entry.keyspace)) report(lasting(entry, false));
+        // The record of a batch does not end by the date. What must spread is its writes.
+        if (isExpiring(entry.keyspace)) {
+          if (!isBatchRecord(entry)) report(expiring(entry));
+        } else if (isLasting(entry.keyspace)) report(lasting(entry, false));
         else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
@@ -148,7 +151,8 @@ export function watchNode(
         // These entries were kept in a file while the node was off the network.
         else if (state === 'present' || state === 'kept')
           for (const entry of entries)
-            report(isExpiring(network) ? expiring(entry) : lasting(entry, false));
+            if (!isBatchRecord(entry))
+              report(isExpiring(network) ? expiring(entry) : lasting(entry, false));
       },
     },
   });

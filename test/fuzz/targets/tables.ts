@@ -3,6 +3,7 @@ import {
   asKeyspace,
   bytesOf,
   compoundParts,
+  decodeBatchRecord,
   decodeBulkSync,
   decodeComparison,
   decodeStraightPacket,
@@ -179,6 +180,13 @@ export function tableTargets(): FuzzTarget[] {
     { name: 'join note', seeds: networkEvents, run: decodeJoinNote },
     { name: 'network event', seeds: networkEvents, run: decodeNetworkEvent },
     { name: 'table event', seeds: tableEvents, run: decodeTableEvent },
+    {
+      name: 'record of a batch',
+      seeds: tableEvents
+        .filter(({ length }) => length < 128)
+        .map((event) => Uint8Array.of(1, event.length, ...event, event.length, ...event)),
+      run: (data) => decodeBatchRecord(data).map((write) => write.toEvent()),
+    },
     {
       name: 'run of table events',
       seeds: [0, 9].map((serial) => {

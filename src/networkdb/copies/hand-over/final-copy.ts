@@ -16,7 +16,15 @@ import { countSent, encodeRanges, narrow, rangesOf } from '../../replication/ind
 
 /** The shared state that a final copy uses. */
 export type CopyContext = Uses<
-  'countdown' | 'counters' | 'life' | 'localName' | 'options' | 'pacer' | 'slices' | 'store'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'options'
+  | 'pacer'
+  | 'replica'
+  | 'slices'
+  | 'store'
 >;
 
 /**
@@ -86,7 +94,7 @@ export class FinalCopy {
       const steps = narrow(differing, () => true, found);
       await new Promise<void>((done) => slices.start(steps, done));
     }
-    return found.entries;
+    return this.#state.replica.batches.withRecords(found.entries, 'last');
   }
 
   async #send(exchange: Exchange, kind: WritesKind, entries: StoredEntry[]): Promise<void> {

@@ -14,7 +14,15 @@ import type { OwnWrites } from './own-writes.ts';
  */
 
 export type QueryContext = Uses<
-  'clock' | 'countdown' | 'counters' | 'localName' | 'membership' | 'nodes' | 'options' | 'store'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'replica'
+  | 'store'
 >;
 
 /** What a poll is to confirm. */

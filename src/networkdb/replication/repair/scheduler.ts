@@ -61,6 +61,7 @@ type Context = Uses<
   | 'options'
   | 'random'
   | 'slices'
+  | 'replica'
   | 'store'
   | 'tableClock'
 >;

@@ -36,6 +36,7 @@ type Context = Uses<
   | 'nodes'
   | 'options'
   | 'slices'
+  | 'replica'
   | 'store'
 >;
 

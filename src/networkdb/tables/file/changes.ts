@@ -1,3 +1,4 @@
+import { isBatchRecord } from '../../store/batches.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { locationKey } from '../../store/map-keys.ts';
 
@@ -15,17 +16,31 @@ export interface Change {
    * again.
    */
   readonly settle?: () => void;
+  /** Whether the changes up to this one must be on the disk before the next is written. */
+  readonly endsPiece?: boolean;
 }
 
-/** Unsaved changes, oldest first. A write replaces a recent one of the same key. */
+/**
+ * Unsaved changes, oldest first. A write replaces a recent one of the same key. The records of batches are synced before
+ * all others, because a power cut can leave any lines of an append.
+ */
 export class Changes {
   #maps: Map<string, StoredEntry>[] = [];
+  readonly #records = new Map<string, StoredEntry>();
+  /** Whether an append may be reading the last map. */
+  #isLastTaken = false;
 
   get size(): number {
-    return this.#maps.reduce((sum, { size }) => sum + size, 0);
+    return this.#maps.reduce((sum, { size }) => sum + size, this.#records.size);
   }
 
   note(entry: StoredEntry): void {
+    if (isBatchRecord(entry)) {
+      // The running append lacks this record, so the batch's writes must not replace any that it has yet to read.
+      if (this.#isLastTaken) this.#maps.push(new Map());
+      this.#isLastTaken = false;
+      return void this.#records.set(locationKey(entry), entry);
+    }
     let map = this.#maps.at(-1);
     if (map === undefined || map.size >= MAP_SIZE)
       this.#maps.push((map = new Map<string, StoredEntry>()));
@@ -35,7 +50,8 @@ export class Changes {
   /** The changes noted until now, in their latest version. */
   pending(): Iterable<Change> {
     this.#maps = this.#maps.filter(({ size }) => size > 0);
-    return changesIn(this.#maps.map((map) => [map, map.size]));
+    this.#isLastTaken = true;
+    return changesIn([this.#records, ...this.#maps].map((map) => [map, map.size]));
   }
 }
 
@@ -49,7 +65,7 @@ function* changesIn(
       const settle = (): void => {
         if (map.get(location) === entry) map.delete(location);
       };
-      yield { entry, settle };
+      yield { entry, settle, endsPiece: left === 0 && isBatchRecord(entry) };
     }
   }
 }

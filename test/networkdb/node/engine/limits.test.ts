@@ -192,7 +192,7 @@ const join = (node: string, network: string): Uint8Array =>
 /** How each limit is reached at `self`, which is on `prod` with `peer`. */
 const WAYS: Readonly<
   Record<
-    Exclude<keyof TableLimits, 'maxBytes' | 'maxKeptBytes'>,
+    Exclude<keyof TableLimits, 'maxBytes' | 'maxKeptBytes' | 'maxBatchBytes'>,
     (self: FakeNode, cluster: FakeCluster) => void
   >
 > = {
