@@ -2,6 +2,7 @@ import { RELEASES } from '../../testkit/released.ts';
 import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
+import { BATCH_PROMISES } from './batches/cluster.ts';
 import { BREAKAGES } from './breakages.ts';
 import { ENDING_PROMISES } from './endings/cluster.ts';
 import { FULL_PROMISES } from './full/cluster.ts';
@@ -105,6 +106,7 @@ function partOf(values: CommandValues, seed: number, variant: Variant): Part | n
 
 function variantOf(values: CommandValues): Variant {
   const {
+    batches,
     endings,
     full,
     keys,
@@ -133,11 +135,12 @@ function variantOf(values: CommandValues): Variant {
     rollouts,
     full,
     keys,
+    batches,
     mixed,
   }).flatMap(([name, isOn]) => (isOn === true ? name : []));
   if (
     other !== undefined &&
-    !((large ?? liveness ?? tenants ?? rollouts ?? keys) === true && other === 'mixed')
+    !((large ?? liveness ?? tenants ?? rollouts ?? keys ?? batches) === true && other === 'mixed')
   )
     throw new UsageError(`--${mode} cannot be combined with --${other}`);
   const releases = only ?? (mixed === true ? 'mixed' : 'today');
@@ -148,6 +151,7 @@ function variantOf(values: CommandValues): Variant {
     ...(tenants === true && { isAllTenants: true }),
     ...(endings === true && { isAllEndings: true }),
     ...(rollouts === true && { isAllRollouts: true }),
+    ...(batches === true && { isAllBatches: true }),
     ...(full === true && { isAllFull: true }),
     ...(keys === true && { isAllKeys: true }),
     ...(large === true && { isAllLarge: true }),
@@ -171,6 +175,7 @@ function variantOf(values: CommandValues): Variant {
               ...DEAD_END_PROMISES,
               ...FULL_PROMISES,
               ...KEY_PROMISES,
+              ...BATCH_PROMISES,
             ]),
           ];
   const unknown = names.find((name) => !known.includes(name));

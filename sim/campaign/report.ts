@@ -23,6 +23,7 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
   if (settings.variant.isAllRollouts === true) parts.push('--rollouts');
   if (settings.variant.isAllFull === true) parts.push('--full');
   if (settings.variant.isAllKeys === true) parts.push('--keys');
+  if (settings.variant.isAllBatches === true) parts.push('--batches');
   if (isLiveness) parts.push('--liveness');
   if (skip.length > 0) parts.push(`--skip ${skip.join(',')}`);
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);

@@ -1,5 +1,6 @@
 import type { TableRoute } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { batchesPlanOf } from '../batches/plan.ts';
 import { endingsPlanOf, isEndingsSeed } from '../endings/plan.ts';
 import { fullPlanOf, isFullSeed } from '../full/plan.ts';
 import { isKeysSeed, keysPlanOf } from '../keys/plan.ts';
@@ -135,6 +136,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   if (variant.isAllEndings === true) return endingsPlanOf(settings, below);
   if (variant.isAllRollouts === true) return rolloutsPlanOf(settings, below);
   if (variant.isAllFull === true) return fullPlanOf(settings, below);
+  if (variant.isAllBatches === true) return batchesPlanOf(settings, below);
   if (variant.isAllKeys === true) return keysPlanOf(settings, below);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);

@@ -2,6 +2,7 @@ import type { WireName } from '../../../src/cluster/index.ts';
 import type { Profile } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableRoute } from '../../../src/networkdb/index.ts';
 import type { Release } from '../../../testkit/released-program.ts';
+import type { Traits } from '../batches/traits.ts';
 import type { Size } from '../large/thresholds.ts';
 import type { Liveness } from '../liveness/settings.ts';
 import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
@@ -70,6 +71,8 @@ export interface Variant {
   readonly isAllFull?: boolean;
   /** Whether every seed changes its key again and again (`keys/plan.ts`). */
   readonly isAllKeys?: boolean;
+  /** Whether every seed writes batches under faults (`batches/plan.ts`). */
+  readonly isAllBatches?: boolean;
   /** Whether every seed is a liveness run. */
   readonly isLiveness?: boolean;
   /** Names of promises that are not checked. */
@@ -103,6 +106,8 @@ export interface Settings {
   readonly large?: Omit<Size, 'members'>;
   /** How many tenants there are at the start, if the run has any (`tenants/plan.ts`). It uses few of the other settings. */
   readonly tenants?: number;
+  /** What sets the cluster apart, if the run writes batches (`batches/plan.ts`). It uses few of the other settings. */
+  readonly batches?: Traits;
   /** Who stays sick after the steps, if this is a liveness run (`liveness/plan.ts`). */
   readonly liveness?: Liveness;
   readonly faults: readonly Fault[];
