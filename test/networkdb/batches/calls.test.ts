@@ -85,7 +85,10 @@ test('a misused batch throws before anything changes', async () => {
 
     const { flushed } = here.batch(() => ({ flushed: here.flush() }));
     await assert.rejects(flushed, { code: 'ERR_ARGUMENT_INVALID', message: /after the batch/ });
-    const leave = (): void => (keys.set('first', 1), here.leave());
+    const leave = (): void => {
+      keys.set('first', 1);
+      here.leave();
+    };
     assert.throws(() => here.batch(leave), { code: 'ERR_NETWORK_NOT_JOINED' });
     assert.equal(recordBytes(world.node('n1')), 0);
   });

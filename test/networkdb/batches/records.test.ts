@@ -53,7 +53,7 @@ for (const ttlMs of [undefined, 60 * MINUTE_MS])
       await writer.stop();
       await deleter.stop();
 
-      deleter = await world.spawn({ files: deleter.files as MemoryFiles, join: false });
+      deleter = await world.spawn({ files: deleter.files, join: false });
       const restarted = await deleter.db.joinNetwork('api');
       const joiner = await (await world.spawn({ files: new MemoryFiles() })).db.joinNetwork('api');
       for (const it of [restarted, joiner])
