@@ -3,7 +3,7 @@ import { withOrigin } from '../../cluster/index.ts';
 import { checkFields, StateError, TransportError } from '../../runtime/index.ts';
 import { nodeFiles } from '../../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
-import { readableSeeds, splitSeeds } from './written-seeds.ts';
+import { isAddressOrName, readableSeeds, splitSeeds } from './written-seeds.ts';
 
 /** A wrong file would otherwise raise a warning for each of its words, at every read. */
 const MAX_WARNINGS = 20;
@@ -52,12 +52,13 @@ function seedsIn(text: string, path: string, node: Seeker): readonly string[] {
   ): { seeds: readonly string[]; faults: Parameters<Seeker['warn']>[] } => {
     const faults: Parameters<Seeker['warn']>[] = [];
     const warn: Seeker['warn'] = (...fault) => void faults.push(fault);
-    return { seeds: readableSeeds(splitSeeds(part), path, { ...node, warn }), faults };
+    const seeds = readableSeeds(splitSeeds(part), path, { ...node, warn }, isAddressOrName);
+    return { seeds, faults };
   };
   if (text.length > START_LENGTH && parse(text.slice(0, START_LENGTH)).faults.length > MAX_WARNINGS)
     throw new TransportError(
       'ERR_FILE',
-      `${path} is not a list of seeds: it starts with many invalid entries`,
+      `${path} is not a list of seeds: it starts with many invalid entries. Correct the path; the seeds stay as they are`,
       { path },
     );
   const { seeds, faults } = parse(text);

@@ -1,6 +1,6 @@
 import type { Seeker } from '../../cluster/index.ts';
 import { parseJoinTarget, seedMistake } from '../../cluster/index.ts';
-import { excerpt } from '../../runtime/index.ts';
+import { canonicalHost, excerpt } from '../../runtime/index.ts';
 
 /** One entry of a seed list in text form. */
 export interface WrittenSeed {
@@ -21,7 +21,7 @@ const ENTRY =
  * an entry are dropped, because `docker --env-file` passes them on.
  */
 export function splitSeeds(text: string): readonly WrittenSeed[] {
-  const lines = text.split('\n');
+  const lines = text.split(/\r\n|[\n\r\u2028\u2029]/);
   return lines.flatMap((line, at) => {
     const entries = unquoted(line.replace(/(^|\s)#.*/, '').trim()).match(ENTRY) ?? [];
     return entries.map((entry) => ({ text: unquoted(entry), line: at + 1 }));
@@ -44,15 +44,20 @@ export function portMistake(text: string, before: string | undefined): string | 
   return `${text} is a port without a host: write ${host}:${text.replace(':', '')}`;
 }
 
-/** Returns the valid addresses and host names. Warns about other entries with their line numbers. */
+/**
+ * Returns the valid addresses and host names. Warns about other entries with their line numbers.
+ *
+ * @param isHost - a further test of each entry's host
+ */
 export function readableSeeds(
   seeds: readonly WrittenSeed[],
   source: string,
   node: Seeker,
+  isHost: (host: string) => boolean = () => true,
 ): readonly string[] {
   return seeds.flatMap(({ text, line }, at) => {
     const mistake = portMistake(text, seeds[at - 1]?.text);
-    if (mistake === null && isAddress(text, node.port)) return [text];
+    if (mistake === null && isAddress(text, node.port, isHost)) return [text];
     const shown = maySecretBeIn(text) ? 'a URL' : JSON.stringify(excerpt(text));
     const problem = mistake ?? `${shown} ${seedMistake(text) ?? 'is not an address'}`;
     node.warn(`${source}, line ${line}: ${problem}`, { source, line });
@@ -60,9 +65,18 @@ export function readableSeeds(
   });
 }
 
-function isAddress(text: string, port: number): boolean {
+/** Whether a text is an IP address, or could be a name in DNS. */
+export function isAddressOrName(host: string): boolean {
+  return canonicalHost(host) !== null || (DNS_NAME.test(host) && !BROKEN_IPV4.test(host));
+}
+
+const DNS_NAME = /^(?:(?!-)[\p{L}\p{M}\p{N}_-]{1,63}(?:\.|$))+$/u;
+/** The system would read `10.0.5` as some other address. Docker's twelve digits for a container are a name. */
+const BROKEN_IPV4 = /(?:^\d{1,11}|\.\d+)\.?$/;
+
+function isAddress(text: string, port: number, isHost: (host: string) => boolean): boolean {
   try {
-    parseJoinTarget(text, port);
+    if (!isHost(parseJoinTarget(text, port).host)) return false;
   } catch {
     return false;
   }

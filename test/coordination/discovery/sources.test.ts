@@ -58,6 +58,40 @@ test('a seed file may have any line endings, a BOM, whitespace, comments and ext
   }
 });
 
+/** The seeds and warnings of one read of a file. */
+async function readSeedFile(text: string): Promise<[unknown, string[]]> {
+  const folder = mkdtempSync(join(tmpdir(), 'seeds-'));
+  const path = join(folder, 'peers.txt');
+  writeFileSync(path, text, { mode: 0o600 });
+  const asking = new Asking(file(path));
+  try {
+    return [await asking.next(), asking.warnings.map((it) => it.replace(`${path}, `, ''))];
+  } finally {
+    await asking.end();
+    rmSync(folder, { recursive: true });
+  }
+}
+
+test('comments and line numbers of a seed file are the same with each line end', async () => {
+  const lines = ['# our hosts', '10.0.0.5 # first', '', '# 10.0.0.6', '"10.0.0.7"', 'web:x', ''];
+  for (const end of ['\n', '\r\n', '\r', '\u2028'])
+    assert.deepEqual(await readSeedFile(lines.join(end)), [
+      ['10.0.0.5', '10.0.0.7'],
+      ['line 6: "web:x" is not an address'],
+    ]);
+});
+
+test('a word in a seed file that cannot be a host name is skipped, and named with its line', async () => {
+  const good = ['web_1', 'a.b-c.example.', 'büro.example', 'n/10.0.0.5:1', '123456789012', '::1'];
+  const bad = ['-', '---', 'SEEDS=a', '10.0.0.256', '10.0.5', '10.0.0.0/24', 'a..b', 'a#b', '*.a'];
+  assert.deepEqual(await readSeedFile([...bad, ...good].join('\n')), [
+    good,
+    bad.map((word, at) => `line ${at + 1}: "${word}" is not an address`),
+  ]);
+  const [, [warning = '']] = await readSeedFile('a\n${SEEDS}');
+  assert.match(warning, /^line 2: "\$\{SEEDS\}" has a variable that was not expanded/);
+});
+
 slow(
   'a wrong file in place of the seeds raises a few short warnings, and a long one is refused',
   async () => {
