@@ -61,6 +61,7 @@ export class MemberInternals {
       isDelisted: ({ host }) => isDelisted(parts, host),
       outnumbering: () => parts.absent.outnumbering(),
       wasRejected: () => parts.seeds.wasRejected,
+      shutOut: () => parts.keyManager.shutOut.reason,
       seedHosts: () => new Set(parts.seeds.hosts().map(({ host }) => host)),
       checkPort: (member, timeoutMs, done) =>
         void parts.pinger.streamPing(member, timeoutMs, (outcome, error) => {

@@ -73,6 +73,10 @@ export class LostMembers {
     return [...this.#byName.keys()];
   }
 
+  addresses(): Address[] {
+    return [...this.#byName.values()].map(({ address }) => address);
+  }
+
   /** Notes whether a member's host has refused an attempt. */
   noteAttempt(name: string, isClosed: boolean): void {
     const lost = this.#byName.get(name);

@@ -38,6 +38,8 @@ export interface ReadinessEvidence {
   isDelisted(address: Pick<Address, 'host'>): boolean;
   /** Whether any process has ever rejected this node. It is cheap to ask, unlike the blockers. */
   wasRejected(): boolean;
+  /** Why a revocation has shut this node out (`cluster/keys/shut-out.ts`), or null if none has. */
+  shutOut(): string | null;
   /** The hosts that the seeds list now. */
   seedHosts(): ReadonlySet<string>;
   /** The failed and suspected members that leave this side without a majority, each with its number of witnesses. */

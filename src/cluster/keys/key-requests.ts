@@ -17,6 +17,8 @@ export interface AskedPeer {
   answer: KeyMessage | null;
   /** Fingerprints of the keys under which it has answered. */
   readonly answeredUnder: Set<string>;
+  /** The fingerprint of a key of ours that it calls revoked. */
+  revoked?: string;
 }
 
 interface KeyRequest extends AskedPeer {
@@ -114,8 +116,9 @@ export class KeyRequests {
       }
       for (const key of requestSeals(this.#store.keys)) {
         this.#transport.send(request.to, { key }, 'ask', token);
-        if (streamAttempts.includes(attempts))
-          request.streams.push(this.#transport.stream(request.to, key, 'ask', token));
+        if (!streamAttempts.includes(attempts)) continue;
+        const onRevoked = (): void => void (request.revoked = key.fingerprint);
+        request.streams.push(this.#transport.stream(request.to, key, 'ask', token, onRevoked));
       }
       request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
     };

@@ -10,6 +10,8 @@ export interface ReadinessDelegate {
   onNameHolder(): void;
   /** A member does not accept this node yet, because it lists another process under its name. */
   onNameRefused(): void;
+  /** `ReadinessEvidence.shutOut()` has changed. */
+  onShutOut(): void;
   /** The cluster still lists an earlier process with this node's name and address as a member. */
   onPredecessor(): void;
   /** `Suspicions.silentMembers()` has changed. @param heard - the member that answers again, if that is the change */

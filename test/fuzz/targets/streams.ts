@@ -144,6 +144,19 @@ function noiseTargets(): FuzzTarget[] {
       run: (bytes) => readStream(wire, noise.dial(false, ignore).opener, bytes),
     },
     {
+      name: 'key stream, refusal',
+      seeds: [keyStreams.refusal(['00000000', key.fingerprint])],
+      run: (bytes) => {
+        let isRevoked = false;
+        try {
+          keyStreams.dial(key, utf8('fetch'), ignore, ignore, () => (isRevoked = true))(bytes);
+        } catch (error) {
+          if (!isRevoked) throw error;
+        }
+        return isRevoked;
+      },
+    },
+    {
       name: 'key stream',
       seeds: [joined(sent)],
       run: (bytes) => {

@@ -52,6 +52,8 @@ export function limitMsOf(obstacle: Obstacle | null): number {
 export interface TablesEvidence {
   /** The address of another process that has this member's name. */
   readonly nameHolder: Address | null;
+  /** Why a revocation has shut this member out. */
+  readonly shutOut: string | null;
   /** Whether the first sync has ended. */
   readonly isSynced: boolean;
   readonly hasReadyTables: boolean;
@@ -69,14 +71,16 @@ export interface TablesEvidence {
   readonly askedCount: number;
 }
 
+const CURRENT_KEY = 'restart it with the current key, in CLUSTER_KEYS or its key file';
 const OPEN_PATH =
   'its requests fail: let it connect, or join the network on a host that reaches both';
 
-/** Returns the first reason why a member still waits for its name or for tables, or null. */
+/** Returns the first reason why a member still waits for its name, its key or tables, or null. */
 export function tablesObstacle(evidence: TablesEvidence): Obstacle | null {
-  const { handOverSender, nameHolder, returningMember, sources, unasked } = evidence;
+  const { handOverSender, nameHolder, returningMember, shutOut, sources, unasked } = evidence;
   if (nameHolder !== null)
     return { cause: 'name', text: `the process at ${formatAddress(nameHolder)} has its name` };
+  if (shutOut !== null) return { cause: 'refused', text: shutOut, wayOut: CURRENT_KEY };
   if (!evidence.isSynced) return { cause: 'tables', text: 'its first sync is running' };
   if (evidence.hasReadyTables) return null;
   if (sources.length > 0)

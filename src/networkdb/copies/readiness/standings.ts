@@ -168,10 +168,10 @@ export class Standings {
   }
 
   /**
-   * Call when another process turns out to hold this node's name, or has given it up. In both cases the node returns to
-   * `joining` on every network.
+   * Call when another process turns out to hold this node's name, or a revocation to have shut it out, and when that ends.
+   * Each time the node returns to `joining` on every network.
    */
-  nameHolderChanged(): void {
+  joinAllAgain(): void {
     const { rounds, state } = this.#parts;
     const isHeld = isNameHeld(state.membership);
     for (const [network, standing] of this.#byNetwork) {
@@ -185,7 +185,7 @@ export class Standings {
     }
   }
 
-  /** Decides a network's standing after its first sync, and calls back when `Network.synced` may resolve. */
+  /** Decides a network's standing after its first sync, and calls back when `Network.firstSync` may resolve. */
   afterFirstSync(network: string, done: (reason: Error | null) => void): void {
     const { membership, waiters } = this.#parts.state;
     this.of(network)?.review();

@@ -65,12 +65,13 @@ export class TableFetch {
     return this.#need.name === 'met';
   }
 
-  /** @param lacksTables - see `Network.lacksTables` */
+  /** @param lacksTables - see `NetworkStanding.lacksTables` */
   evidence(lacksTables: boolean): TablesEvidence {
     const { state } = this.#parts;
     const { isSynced, network } = this.#own;
     return {
       nameHolder: state.membership.identity.nameHolder(),
+      shutOut: state.membership.readiness.shutOut(),
       isSynced,
       hasReadyTables: this.hasReadyTables,
       sources: this.#request.name === 'running' ? [this.#request.member] : this.readyMembers(),

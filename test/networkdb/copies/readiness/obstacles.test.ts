@@ -24,6 +24,7 @@ import { MAX_OTHERS } from '../../../../src/networkdb/replication/sync/join-sync
 
 const SYNCED_ALONE: TablesEvidence = {
   nameHolder: null,
+  shutOut: null,
   isSynced: true,
   hasReadyTables: false,
   sources: [],

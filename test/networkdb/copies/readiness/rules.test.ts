@@ -159,13 +159,13 @@ test('a node that gets its name back announces itself, and trusts no tables that
   sync({ asked: ['a', 'b'], readySources: ['a'] });
   sync({ asked: ['b'] });
   cluster.isNameHeld = true;
-  standings.nameHolderChanged();
+  standings.joinAllAgain();
   assert.deepEqual([standing.cause, did.syncs.length], ['name', 0]);
   const { announcements } = did;
   cluster.isNameHeld = false;
   cluster.members.delete('a');
   cluster.failed.add('a');
-  standings.nameHolderChanged();
+  standings.joinAllAgain();
   clock.runFor(1);
   assert.deepEqual([did.announcements - announcements, did.syncs.length], [1, 1]);
   assert.equal(standing.reason, 'it waits for tables from b');
