@@ -42,6 +42,7 @@ import {
   resolveTarget,
   runtimeOf,
   toMember,
+  ignoredVariables,
   withKeys,
   withSelectedAddress,
 } from '../memberlist/index.ts';
@@ -101,7 +102,8 @@ export class Memberlist implements AsyncDisposable {
    * Starts a member and binds its sockets. Call `join` to connect it to a cluster.
    *
    * Unless the options have keys or a transport, it takes the keys from `CLUSTER_KEYS` and `NETWORKDB_KEY_FILE`. Without
-   * a key it stays on loopback, unless it has `allowUnencrypted`.
+   * a key it stays on loopback, unless it has `allowUnencrypted`. If it takes them, it warns of the other variables, which
+   * it ignores.
    *
    * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`
@@ -111,7 +113,7 @@ export class Memberlist implements AsyncDisposable {
     loose: LooseOptions<MemberlistOptions> = {},
     delegates: MemberlistDelegates = {},
   ): Promise<Memberlist> {
-    const { keyConflict, options } = withKeys(loose as MemberlistOptions);
+    const { isTaken, keyConflict, options } = withKeys(loose as MemberlistOptions);
     const config = resolveMemberlistConfig(options);
     const onRejection = (hook: string, error: unknown): void => {
       // A hook may reject while the member still starts.
@@ -122,6 +124,8 @@ export class Memberlist implements AsyncDisposable {
     const memberlist = await starting;
     try {
       if (keyConflict !== null) memberlist.#parts.warn.usage(keyConflict, {});
+      for (const text of isTaken ? ignoredVariables('Memberlist.create()', options) : [])
+        memberlist.#parts.warn.usage(text, {}, { isNote: true });
       checkDelegates(delegates, memberlist.#parts.warn);
       await memberlist.internals.joinSameHost();
     } catch (error) {

@@ -90,7 +90,7 @@ export class Scene {
     // A member that the others ignore stays joining.
     node.db.joinNetwork('n').catch(() => undefined);
     const network = node.db.network('n') as Network;
-    await network.synced;
+    await network.firstSync;
     const owned = network.table('owned', utf8());
     const lasting = network.table('lasting', utf8(), { lifetime: 'network' });
     this.#members.push({ node, network, owned, lasting });

@@ -53,7 +53,7 @@ export async function serveAgents<State = unknown>(
     });
   // A gateway writes no defaults, so it need not be ready, and can take agents while a seed is silent.
   const network = await db.joinNetwork(NETWORK, { waitForSync: false });
-  await network.synced;
+  await network.firstSync;
   let stop = (): void => undefined;
   const gateway = new Gateway<State, HttpRequest>(network, copy, () => {
     stop();

@@ -76,7 +76,7 @@ export class Staleness {
     this.#noteRunning();
     const suspectedAt = this.#network.node.detector.suspectedAt;
     const sinceMs = this.#ranAt - Math.max(this.#returnedAt, suspectedAt);
-    return sinceMs < CATCH_UP_MS || !this.#network.isSynced;
+    return sinceMs < CATCH_UP_MS || this.#network.standing === 'joining';
   }
 
   /** Whether this member may have missed a change. A broken link counts, because the fault may be at this end. */

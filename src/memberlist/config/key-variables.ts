@@ -15,6 +15,8 @@ export interface Keyed<Options> {
   readonly options: Options;
   /** The warning that the key variables disagree. Null if they agree, or were not used. */
   readonly keyConflict: string | null;
+  /** Whether the keys or the key file are from the environment. */
+  readonly isTaken: boolean;
 }
 
 type KeyOptions = Pick<MemberlistOptions, 'encryption' | 'runtime' | 'wire'>;
@@ -31,7 +33,7 @@ export function withKeys<Options extends KeyOptions>(
   options: Options,
   environment?: ClusterEnvironment,
 ): Keyed<Options> {
-  const unchanged = { options, keyConflict: null };
+  const unchanged = { options, keyConflict: null, isTaken: false };
   if (!rule.isGroup(options)) return unchanged;
   const { encryption, runtime, wire } = options;
   if ((encryption as unknown) === false)
@@ -46,7 +48,7 @@ export function withKeys<Options extends KeyOptions>(
   if (keys !== null)
     checkKeys(keys, wireKeyLengths(WIRE_NAMES.find((name) => name === wire) ?? 'protobuf'));
   const filled = { ...encryption, keyFile, ...(keys !== null && { keys: keys.texts }) };
-  return { options: { ...options, encryption: filled }, keyConflict };
+  return { options: { ...options, encryption: filled }, keyConflict, isTaken: true };
 }
 
 /** The options would refuse a wrong key too, but without the name of its variable. */

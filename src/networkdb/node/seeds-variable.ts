@@ -1,6 +1,11 @@
 import type { Seeds } from '../../cluster/index.ts';
 import type { RuntimeOptions } from '../../memberlist/index.ts';
-import { SEEDS_VARIABLE } from '../../memberlist/index.ts';
+import {
+  ignoredVariables,
+  literalValueWarnings,
+  SEEDS_VARIABLE,
+  TABLES_FILE_VARIABLE,
+} from '../../memberlist/index.ts';
 import { rule, Validator } from '../../runtime/index.ts';
 import { bareVariable, nodeEnvironment } from '../../runtime/node/index.ts';
 import type { NetworkDBOptions, SilentSeeds } from '../config.ts';
@@ -19,7 +24,7 @@ export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promis
 }
 
 /**
- * Fills in the options `silentSeeds`, `existingNetworks` and `machine` from their variables.
+ * Fills in the options `silentSeeds`, `existingNetworks`, `machine` and `tables.file` from their variables.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, which names the variable
  */
@@ -29,10 +34,12 @@ export function withOptionVariables<Options extends NetworkDBOptions>(options: O
   const existingNetworks =
     options.existingNetworks === undefined ? readExistingNetworks(validator) : null;
   const machine = options.machine === undefined ? readMachine(validator) : null;
+  const file = rule.isUnset(options.tables, 'file') ? nodeEnvironment(TABLES_FILE_VARIABLE) : null;
   validator.throwIfAny();
-  if (silentSeeds === null && existingNetworks === null && machine === null) return options;
+  if ((silentSeeds ?? existingNetworks ?? machine ?? file) === null) return options;
   return {
     ...options,
+    ...(file && { tables: { ...options.tables, file } }),
     ...(machine && { machine }),
     ...(silentSeeds && { silentSeeds }),
     ...(existingNetworks && { existingNetworks }),
@@ -67,6 +74,29 @@ function readExistingNetworks(validator: Validator): readonly string[] | null {
 export function withVariables(options: NetworkDBOptions): NetworkDBOptions {
   const isReal = rule.isGroup(options) && !hasPorts((options as NetworkDBOptions).runtime);
   return isReal ? withOptionVariables(options) : options;
+}
+
+/**
+ * The warnings of `create()` about the environment. A simulated node reads none of it, and has none.
+ *
+ * @param hasTakenKeys - whether it has read the keys, as it does with any `runtime` that has no transport
+ */
+export function notesOnVariables(
+  { encryption }: { readonly encryption?: unknown },
+  options: NetworkDBOptions,
+  hasTakenKeys: boolean,
+): string[] {
+  const isReal = !hasPorts(options.runtime);
+  if (!isReal && !hasTakenKeys) return [];
+  const inUse = {
+    ...options,
+    encryption: options.encryption ?? encryption,
+    seeds: isReal || undefined,
+  };
+  return [
+    ...ignoredVariables('NetworkDB.create()', inUse),
+    ...literalValueWarnings({ [TABLES_FILE_VARIABLE]: options.tables?.file }),
+  ];
 }
 
 /**

@@ -150,7 +150,7 @@ test('a member whose only SRV record has no port keeps running, and says why it 
   db.on('warning', () => undefined);
   await db.join(srv(NAME, { servers: [server] }));
   await db.joinNetwork('shop', { waitForSync: false });
-  await db.network('shop')?.synced;
+  await db.network('shop')?.firstSync;
   assert.match(db.stats().tables.networks['shop']?.joiningReason ?? '', /DNS has no address/);
 });
 

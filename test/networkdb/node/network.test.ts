@@ -15,13 +15,7 @@ test('an old handle reports the standing of a new join, and ends that join', asy
     assert.throws(() => table.set('a', 'v'), NOT_JOINED);
 
     const current = await node.db.joinNetwork('prod', { waitForSync: false });
-    assert.deepEqual(
-      [old.standing, old.isSynced, old.isJoining(node.name)],
-      ['joining', false, true],
-    );
-    await old.synced;
-    assert.ok(Object.keys(old).includes('synced'), 'a copy of the handle has it too');
-    assert.ok(current.isSynced);
+    assert.deepEqual([old.standing, old.isJoining(node.name)], ['joining', true]);
     await old.ready();
     assert.equal(old.standing, 'ready');
 

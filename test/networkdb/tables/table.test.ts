@@ -123,7 +123,7 @@ test('after leaving a network, writes fail and peers drop the entries', async ()
   const { cluster, nets } = members();
   const [ours, theirs] = nets.map((net) => net.table('t', utf8()));
   assert.ok(ours && theirs);
-  await nets[0].synced;
+  await nets[0].firstSync;
   ours.set('mine', 'a');
   theirs.set('yours', 'b');
   cluster.clock.runFor(50);
@@ -168,7 +168,7 @@ test('a pending join rejects when the node closes', async () => {
   cluster.join(late);
   const network = new Network(late.engine, 'prod');
   late.kill();
-  await assert.rejects(network.synced, { code: 'ERR_CLOSED' });
+  await assert.rejects(network.firstSync, { code: 'ERR_CLOSED' });
 });
 
 // @shows reads-9

@@ -134,7 +134,7 @@ slow('export and get pass over a member that lacks entries', async () => {
   shop.network.cut(host, shop.node(2).host);
   const network = await shop.settle(db.joinNetwork('shop', { waitForSync: false }));
   const got = await shop.run(['get', 'shop', 'flags', 'd', '--seed', host]);
-  assert.deepEqual([network.isSynced, got.output], [false, '1\n']);
+  assert.deepEqual([network.standing, got.output], ['joining', '1\n']);
   await shop.close();
 });
 

@@ -44,7 +44,7 @@ export interface Join {
   copy: LocalCopy;
   /** Whether the call of `joinNetwork()` has said that the network exists. */
   readonly isCalledExisting: boolean;
-  /** See `Network.lacksTables`. */
+  /** See `NetworkStanding.lacksTables`. */
   lacksTables(): boolean;
   /** Decides anew whether the node is ready. */
   review(): void;

@@ -26,6 +26,7 @@ import type { Need } from './table-fetch.ts';
  *   founder ── it meets an older cluster ────────────────────────────▶ joining
  *   any     ── it gets the entries of an old tables file ────────────▶ joining (`keepers/empty-starts.ts`)
  *   any     ── another process has its name, or has given it up ─────▶ joining
+ *   any     ── a revocation has shut it out, or it is let in again ──▶ joining (`cluster/keys/shut-out.ts`)
  *
  * A drain and a leave are states of the node and of the attachment, so they only overlay these three.
  */
@@ -111,12 +112,7 @@ export class NetworkStanding {
     return this.#attempt?.blockers ?? [];
   }
 
-  /** See `Network.isSynced`. */
-  get isSynced(): boolean {
-    return this.#own.isSynced;
-  }
-
-  /** See `Network.lacksTables`. */
+  /** Whether the network has other members, but none could send its tables yet. */
   get lacksTables(): boolean {
     const { hasMetPeers, isLeaving } = this.#own;
     if (hasMetPeers || isLeaving || !this.#wasAskedInVain) return false;

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { every } from '../../../../src/coordination/discovery/index.ts';
 import type { GossipError, JoinClusterOptions } from '../../../../src/index.ts';
 import { joinCluster } from '../../../../src/index.ts';
+import { withOptionVariables } from '../../../../src/networkdb/node/seeds-variable.ts';
 import { planCluster } from '../../../../src/networkdb/node/one-call/cluster-options.ts';
 import { readClusterEnvironment } from '../../../../src/memberlist/config/environment.ts';
 import type { SimProcess, World } from '../../../../src/simulator/index.ts';
@@ -31,14 +32,14 @@ async function optionsAt(world: World, at: number): Promise<JoinClusterOptions> 
 test('the environment fills in what the options leave out', (t) => {
   const files = { NETWORKDB_TABLES_FILE: 'tables', NETWORKDB_KEY_FILE: 'keys' };
   useEnvironment(t, { CLUSTER_KEYS: `"${KEY}, hex: ${KEY}"`, NETWORKDB_LABEL: 'blue', ...files });
-  assert.deepEqual(planCluster({}, readClusterEnvironment()).options, {
+  assert.deepEqual(planCluster(withOptionVariables({}), readClusterEnvironment()).options, {
     encryption: { keys: [KEY, `hex:${KEY}`], keyFile: 'keys' },
     bindPorts: { from: 7946, to: 7977 },
     label: 'blue',
     tables: { file: 'tables' },
   });
   const own = { encryption: { keys: [KEY] }, bindPort: 0, label: '', tables: { file: null } };
-  assert.deepEqual(planCluster(own, readClusterEnvironment()).options, own);
+  assert.deepEqual(planCluster(withOptionVariables(own), readClusterEnvironment()).options, own);
 });
 
 test('key variables that disagree raise a warning that names the winner and no key', async (t) => {

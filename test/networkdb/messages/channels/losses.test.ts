@@ -128,7 +128,7 @@ test('what arrives while a member joins is kept for its first watch, or reported
     await a.channel.publish('news');
     await a.node.db.network('n')!.channel('other', json()).send('n3', 'never read');
     await world.sleep(500);
-    assert.equal(world.node('n3').db.network('n')!.isSynced, false);
+    assert.equal(world.node('n3').db.network('n')!.standing, 'joining');
     const heard = gather((await joining).channel('chat', json()).watch());
     await world.sleep(2_000);
     assert.deepEqual(heard, ['n1: job', 'n1: news']);

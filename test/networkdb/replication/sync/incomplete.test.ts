@@ -27,7 +27,7 @@ test('a join that no member answers warns, and the tables arrive later', async (
     const warnings: string[] = [];
     node.db.on('warning', ({ code }) => warnings.push(code));
     const joining = memberOf(node);
-    await node.db.network('prod')?.synced;
+    await node.db.network('prod')?.firstSync;
     assert.ok(warnings.includes('WARN_SYNC_INCOMPLETE'));
     await world.sleep(60_000);
     assert.equal(readiness(node.db), 503);

@@ -175,8 +175,8 @@ slow(
       await simulate({ nodes: 2, checks: true }, async (world) => {
         const { network, joiner } = await crowd(world);
         const joining = joiner.db.joinNetwork('n');
-        const { synced } = joiner.db.network('n')!;
-        const ended = Promise.allSettled([joining, synced]);
+        const { firstSync } = joiner.db.network('n')!;
+        const ended = Promise.allSettled([joining, firstSync]);
         await untilSpared(world, network);
         if (end === 'crash') world.node('n1').crash();
         else if (end === 'leave') joiner.db.network('n')!.leave();
