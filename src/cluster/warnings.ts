@@ -55,8 +55,8 @@ export class ClusterWarnings extends Warnings {
   ): void {
     const failures = attempts.map(({ target, message }) => `${target} (${message})`);
     const text = hasPeers
-      ? `joined the cluster, but not through ${listed(failures)}`
-      : `met no other member, and could not reach ${listed(failures)}`;
+      ? `joined the cluster, but not through ${listed(failures)}: if those are gone for good, take them off the seeds`
+      : `met no other member, and could not reach ${listed(failures)}: unless this is the first member, check the seeds, and that their ports are open`;
     // A lone node repeats its join for as long as it waits.
     if (hasPeers || text !== this.#lastPartial) this.raise('WARN_JOIN_PARTIAL', text, { attempts });
     this.#lastPartial = text;
@@ -132,7 +132,7 @@ export class ClusterWarnings extends Warnings {
     const members = late();
     const advice = isByFile
       ? ': if they are yours, update their key files; to go on without them, add the line "now" to this one'
-      : '';
+      : ': see with networkdb status why they do not answer';
     const text = `the rotation to key ${fingerprint} is waiting for ${listed(members)}${advice}`;
     this.raise('WARN_KEY_ROTATION', text, { fingerprint, members });
   }
@@ -140,7 +140,8 @@ export class ClusterWarnings extends Warnings {
   // Files. A `message` comes from an error or from the file store.
 
   keyLog(path: string, { message }: Error): void {
-    this.throttled('WARN_KEY_LOG', `the key log ${path} cannot be written: ${message}`, { path });
+    const text = `the key log ${path} cannot be written: ${message}. Only the decoding of captures needs it: correct encryption.keyLogFile, or leave it out`;
+    this.throttled('WARN_KEY_LOG', text, { path });
   }
 
   keyFile(path: string, message: string): void {
@@ -148,11 +149,15 @@ export class ClusterWarnings extends Warnings {
   }
 
   keyFileInvalid(path: string, { message }: Error): void {
-    this.keyFile(path, `${message}; the keys stay as they are`);
+    this.keyFile(
+      path,
+      `${message}; the keys stay as they are, but correct the file before the next restart`,
+    );
   }
 
   keyFileNotWritten(path: string, { message }: Error): void {
-    const result = 'the member has the current keys, but would restart with the old ones';
+    const result =
+      'the member has the current keys, but would restart with the old ones: make its folder writable, or put the current key into its configuration';
     this.keyFile(path, `${message}; ${result}`);
   }
 
@@ -166,7 +171,7 @@ export class ClusterWarnings extends Warnings {
   }
 
   peersFile(path: string, fault: keyof typeof PEERS_FILE_FAULTS, error: unknown): void {
-    const text = `the peers file ${path} ${PEERS_FILE_FAULTS[fault]}: ${messageOf(error)}`;
+    const text = `the peers file ${path} ${PEERS_FILE_FAULTS[fault]}: ${messageOf(error)}. It holds no tables, only addresses for the next start: correct its path and permissions, or delete it`;
     this.throttled('WARN_PEERS_FILE', text, { path });
   }
 }

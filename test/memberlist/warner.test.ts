@@ -14,8 +14,8 @@ test('a warning holds back its own repetition, but not another problem with the 
   warn.peersFile('peers', 'read', 'error 13');
   warn.peersFile('peers', 'write', 'error 5');
   assert.deepEqual(raised, [
-    'the peers file peers cannot be read: error 5',
-    'the peers file peers cannot be written: error 5',
+    'the peers file peers cannot be read: error 5. It holds no tables, only addresses for the next start: correct its path and permissions, or delete it',
+    'the peers file peers cannot be written: error 5. It holds no tables, only addresses for the next start: correct its path and permissions, or delete it',
   ]);
 });
 

@@ -48,7 +48,7 @@ describe('errors', () => {
     const to = { host: '::1', port: 7946 };
     const inUse = addressInUse({ address: '10.0.0.1', port: 7946, protocol: 'udp' });
     assert.ok(inUse instanceof TransportError);
-    assert.equal(inUse.message, '10.0.0.1:7946/udp is in use');
+    assert.match(inUse.message, /^10\.0\.0\.1:7946\/udp is in use: stop the process/);
     assert.deepEqual(inUse.fields, { address: '10.0.0.1', port: 7946, protocol: 'udp' });
     const cause = new Error('refused');
     assert.deepEqual(dialFailed(to, 'x', cause).fields, to);

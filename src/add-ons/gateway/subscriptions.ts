@@ -275,7 +275,10 @@ export class Subscriptions {
     const { table, prefix = '' } = view;
     const snapshot = encodeSnapshot(view, onUnserializable);
     if (snapshot.isTooLarge)
-      logger.warn({ table: table.name, prefix }, 'gateway: a view is too large');
+      logger.warn(
+        { table: table.name, prefix },
+        'gateway: a view is too large: give its agent a longer prefix',
+      );
     return snapshot;
   }
 }

@@ -7,7 +7,8 @@ export class SeedWarnings extends Warner {
   /** @param cause - what is wrong with the seeds, if that is known */
   alone(afterMs: number, cause: string | undefined, fields: LogFields): void {
     const text = `no other member was found within ${afterMs / 1_000} s: this node is running alone`;
-    this.raise('WARN_ALONE', cause === undefined ? text : `${text}; ${cause}`, fields);
+    const advice = 'its writes are on no other member: unless it is the only one, check its seeds';
+    this.raise('WARN_ALONE', `${text}; ${cause ?? advice}`, fields);
   }
 
   seeds(message: string, fields: LogFields): void {

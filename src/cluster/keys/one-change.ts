@@ -41,7 +41,8 @@ export function assertNotRevoked(keys: KeyState, { fingerprint }: RingKey, advic
 
 /** A list is outdated if its first key is revoked, or if it has an earlier rotation's key without the latest one's. */
 export function assertCurrent(keys: KeyState, list: readonly RingKey[]): void {
-  const advice = 'the list is outdated, or else call keyring.add() and use() first';
+  const advice =
+    'the list is outdated, so pass the current one; to go back to that key, call keyring.add() and use() first';
   assertNotRevoked(keys, list[0] as RingKey, advice);
   const lacked = latestChange(keys).find(({ newKey }) => !namesOf(list).includes(newKey));
   if (lacked !== undefined && list.some((key) => isSendable(keys, key)))

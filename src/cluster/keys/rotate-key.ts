@@ -125,7 +125,7 @@ export async function rotateKey(
       : 'the old key stays in use, unless a member misses that news and finishes the rotation';
     const who =
       missing.length === 0
-        ? `${cause}; the old key stays in use`
+        ? `${cause}; the old key stays in use, so call again with the same key`
         : `${listed(missing)} did not confirm the new key, which needs TCP; ${outcome}, so check with networkdb keys`;
     const text = `the key was not rotated within ${timeoutMs} ms: ${who}`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
@@ -142,7 +142,10 @@ export async function rotateKey(
       if (context.loopHealth.lastLong !== stallAtConsent) await confirmSaving();
       const wanted = wantedList(store.keys, key);
       if (isSameList(saved, wanted)) return;
-      await saveList((saved = wanted), 'the stored list is outdated: see networkdb keys');
+      await saveList(
+        (saved = wanted),
+        'the stored list is outdated, and may not let a new member join: call again with the same key',
+      );
     }
   };
   const saveLast = async () => waiters.track('the last call of save()', saveCurrent(), wait);

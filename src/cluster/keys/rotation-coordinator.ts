@@ -457,7 +457,7 @@ export class RotationCoordinator {
   /** Aborts the rotation and keeps the current key. */
   #refuse(unable: readonly MemberRecord[]): void {
     const members = namesOf(unable);
-    const text = `${listed(members)} cannot take part in a key rotation (another program, such as Go's memberlist), so the old key stays`;
+    const text = `${listed(members)} cannot take part in a key rotation (another program, such as Go's memberlist), so the old key stays: change the key in the three steps of docs/run/keys.md`;
     this.#abort();
     const error = new StateError('ERR_ROTATION_BLOCKED', text, { members });
     for (const order of this.#orders) this.#finish(order, error);

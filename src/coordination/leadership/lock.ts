@@ -109,7 +109,7 @@ export async function runLocked<T>(
       const outcome = await runInTerm(term, working, (held) => runWork(name, () => work(held)));
       const loss = await lossOf(term, (error) => warnings?.unconfirmed(name, error));
       if (loss !== null) {
-        const text = `the lock ${name} was lost before the work ended: ${messageOf(loss.reason)}`;
+        const text = `the lock ${name} was lost before the work ended: ${messageOf(loss.reason)}. Another process may have run meanwhile, so check what the work has changed`;
         const cause = 'error' in outcome ? outcome.error : loss.reason;
         throw new StateError('ERR_LOCK_LOST', text, { name, cause });
       }

@@ -89,7 +89,7 @@ slow('a join contacts every target and counts those that answered', async () => 
   assert.equal(node.member.memberCount, 4);
   assert.match(
     warnings.join('\n'),
-    /^WARN_JOIN_PARTIAL: joined the cluster, but not through 10\.0\.0\.99\S* \(.+\)$/,
+    /^WARN_JOIN_PARTIAL: joined the cluster, but not through 10\.0\.0\.99\S* \(.+\): if those are gone/,
   );
   await cluster.close();
 });

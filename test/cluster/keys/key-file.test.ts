@@ -274,7 +274,7 @@ test('a rotation continues on a full disk and warns that a restart would load ol
   cluster.runFor(5000);
   assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
   assert.deepEqual(warnings, [
-    'cannot write /etc/keys.state: no space left on device; the member has the current keys, but would restart with the old ones',
+    'cannot write /etc/keys.state: no space left on device; the member has the current keys, but would restart with the old ones: make its folder writable, or put the current key into its configuration',
   ]);
   await cluster.close();
 });

@@ -247,7 +247,10 @@ slow('the errors of a request name its pattern, also if that has one server', ()
     const { firstValueFrom, NEVER } = await import('rxjs');
     const request = () => firstValueFrom(client.send('who', 1));
     await serve(1, () => NEVER);
-    const lost = assert.rejects(request(), /lost contact with n2 during a call of nestjs:who$/);
+    const lost = assert.rejects(
+      request(),
+      /lost contact with n2 during a call of nestjs:who, which may/,
+    );
     await world.sleep(100);
     world.node('n2').crash();
     await world.sleep(5);

@@ -147,13 +147,13 @@ function noiseTargets(): FuzzTarget[] {
       name: 'key stream, refusal',
       seeds: [keyStreams.refusal(['00000000', key.fingerprint])],
       run: (bytes) => {
-        let isRevoked = false;
+        const heard: string[] = [];
         try {
-          keyStreams.dial(key, utf8('fetch'), ignore, ignore, () => (isRevoked = true))(bytes);
+          keyStreams.dial(key, utf8('fetch'), ignore, ignore, () => heard.push('revoked'))(bytes);
         } catch (error) {
-          if (!isRevoked) throw error;
+          if (heard.length === 0) throw error;
         }
-        return isRevoked;
+        return heard;
       },
     },
     {

@@ -62,7 +62,13 @@ slow(
     await shop.sleep(10_000);
     assert.match(await printed('status'), /DEGRADED/);
     assert.match(await printed('doctor'), reason);
-    assert.match(await printed('doctor'), /and then import your backup/);
+    assert.match(await printed('doctor'), /networkdb import of your backup ends this wait/);
+    const entry = { network: 'shop', table: 'flags', key: 'sale', value: 'true' };
+    const lines = [{ format: 'networkdb-export', version: 1 }, entry, { end: true }];
+    const input = lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+    assert.equal((await shop.run(['import', 'backup.jsonl'], { input })).exitCode, 0);
+    await shop.settle(db.network('shop')!.ready({ timeoutMs: 5_000 }));
+    assert.equal(shop.flags(1).get('sale'), true);
     await shop.close();
   },
 );

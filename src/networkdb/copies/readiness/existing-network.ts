@@ -25,13 +25,13 @@ export function noCopyWait(
   const [why, anew] = isCalledExisting
     ? [
         'it joined with { existing: true }, but no member',
-        'if the network has no entries, or every copy is lost, let one member join without that option',
+        'if the network has no entries, or you have no backup, let one member join without that option',
       ]
     : [
         'existingNetworks says that this network exists, but no ready member',
-        'at a first start, or if every copy is lost, start one member without NETWORKDB_EXISTING_NETWORKS or that option',
+        'at a first start, or if you have no backup, start one member without NETWORKDB_EXISTING_NETWORKS or that option',
       ];
-  const wayOut = `if members still run, let it reach them; ${anew}, and then import your backup`;
+  const wayOut = `if members still run, let it reach them; if every copy is lost, networkdb import of your backup ends this wait; ${anew}`;
   return { text: `${why} has sent it the tables${seeds}`, wayOut };
 }
 

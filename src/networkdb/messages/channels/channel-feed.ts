@@ -198,7 +198,7 @@ export class ChannelFeed<T> extends Feed<T> {
         this.#stallTimer = this.#failIfUnread();
       else
         this.overflow(
-          `a channel watch was not read for ${this.#stallTimeoutMs / 1_000} s while a megabyte was queued`,
+          `a channel watch was not read for ${this.#stallTimeoutMs / 1_000} s while a megabyte was queued, so it has lost messages: open a new one, and read it without long pauses`,
         );
     });
   }

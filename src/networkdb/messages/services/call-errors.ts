@@ -57,7 +57,7 @@ export function noServerError(service: string, label: string): StateError {
 }
 
 export function lostError(to: CallTarget): StateError {
-  const text = `lost contact with ${to.member} during a call of ${to.label}`;
+  const text = `lost contact with ${to.member} during a call of ${to.label}, which may have run: call again only if running it twice does no harm`;
   return new StateError('ERR_CALL_LOST', text, fieldsOf(to, true));
 }
 

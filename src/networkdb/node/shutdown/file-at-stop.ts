@@ -6,7 +6,7 @@ import type { TableEngine } from '../engine/engine.ts';
 
 /*
  * What the members that stay mean for the tables file of a node that ends. If one of them saves another file, this one
- * will soon be old. And changes that this file could not take are lost only if nobody stays.
+ * will soon be old. And changes that this file could not take are at risk only if nobody stays.
  */
 
 type Parts = Pick<TableEngine, 'keepers' | 'router' | 'state'>;
@@ -30,11 +30,11 @@ export function survivingNetworks(parts: Parts): Set<string> {
   return new Set(networks.filter((it) => stayingHolders(parts, it).length > 0));
 }
 
-/** The error of a stop that has lost changes, or null if it has not. */
+/** The error of a stop that may have lost changes, or null if it has not. */
 export function lossOf(unsaved: Unsaved | null, surviving: ReadonlySet<string>): Error | null {
   const networks = unsaved?.networks.filter((it) => !surviving.has(it)) ?? [];
   if (unsaved === null || networks.length === 0) return null;
   const { path, reason } = unsaved;
-  const text = `the latest changes to ${listed(networks)} are lost: no member that stays has them, and they are not in the tables file ${path}: ${reason}`;
+  const text = `the latest changes to ${listed(networks)} are not in the tables file ${path}: ${reason}. No member that stays has them, but one that has stopped may have saved them: start the others before this one, and check before you restore a backup`;
   return new TransportError('ERR_FILE', text, { path, networks });
 }

@@ -131,7 +131,7 @@ export class LeaveTime {
     const { clock, warn } = this.#state;
     if (this.#hasWarned || clock.now() - this.#calledAt < LONG_MS) return;
     this.#hasWarned = true;
-    const text = `this member has waited ${LONG_MS / 1_000} s for ${what}, and goes on while entries are moving: if its process is killed meanwhile, the rest can be lost`;
+    const text = `this member has waited ${LONG_MS / 1_000} s for ${what}, and goes on while entries are moving: if its process is killed meanwhile, the rest can be lost, so give it a longer grace period`;
     warn.featureLimit(printable(text), {});
   }
 

@@ -12,7 +12,11 @@ const TICK_MS = 1_000;
 const SILENT_MS = 30_000;
 
 export function silenceError(path: string): TransportError {
-  return new TransportError('ERR_FILE', `the disk of the file ${path} does not answer`, { path });
+  return new TransportError(
+    'ERR_FILE',
+    `the disk of the file ${path} does not answer: check its volume`,
+    { path },
+  );
 }
 
 /** Notices that a disk has stopped answering. */

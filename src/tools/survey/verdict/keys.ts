@@ -1,14 +1,18 @@
 import { named } from '../asking.ts';
 import type { Answered } from '../surveyed.ts';
 
-/** The notes on keys in a verdict. There are none if a process can join only with the key in use. */
+/**
+ * The notes on keys in a verdict. There are none if a process can join only with the key in use. The key before each
+ * `rotateKey()` could have fetched the next, which matters only after a leak, so only `networkdb keys` goes on saying that.
+ */
 export function describeKeys(members: readonly Answered[]): string[] {
   const isPlain = admittingOf(members).every((key) =>
     members.every(({ status }) => status.keys[0]?.fingerprint === key),
   );
+  const removed = members.some(({ status }) => status.isRetiring) ? describeRemoved(members) : [];
   return [
     ...(isPlain ? [] : [describeAdmitting(members)]),
-    ...describeRemoved(members).map((line) => `${line}; ${adviceOnRemoved(members)}`),
+    ...removed.map((line) => `${line}; ${adviceOnRemoved(members)}`),
     ...describeRevokedInFiles(members),
   ];
 }
@@ -60,7 +64,7 @@ export function describeRevokedInFiles(members: readonly Answered[]): string[] {
   if (late.length === 0) return [];
   const keys = [...new Set(late.flatMap(({ status }) => status.revokedInFile))].sort();
   return [
-    `the key file of ${named(late.map(({ name }) => name))} still lists the revoked key ${named(keys)}, which admits again if all members restart`,
+    `the key file of ${named(late.map(({ name }) => name))} still lists the revoked key ${named(keys)}, which admits again if all members restart: take it out of that file`,
   ];
 }
 

@@ -20,7 +20,10 @@ for (const fault of ['full', 'hangs'] as const) {
         else settings.set('vat', '19');
         if (change === 'write before a leave') network.leave();
         const since = world.now;
-        await assert.rejects(node.db.stop(), { code: 'ERR_FILE', message: /to shop are lost/ });
+        await assert.rejects(node.db.stop(), {
+          code: 'ERR_FILE',
+          message: /to shop are not in the tables file/,
+        });
         assert.ok(world.now - since < 35_000);
       });
     });
