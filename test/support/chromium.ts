@@ -28,10 +28,15 @@ const FLAGS = [
   '--window-size=1200,860',
 ];
 
-/** Opens a page in a headless Chromium that ends with the test. */
-export async function openPage(t: TestContext, url: string): Promise<Call> {
+/** Opens a page in a headless Chromium that ends with the test. @param wrapper - a command that starts it */
+export async function openPage(
+  t: TestContext,
+  url: string,
+  wrapper: readonly string[] = [],
+): Promise<Call> {
   const profile = mkdtempSync(join(tmpdir(), 'networkdb-chromium-'));
-  const browser = spawn('chromium', [...FLAGS, `--user-data-dir=${profile}`, 'about:blank'], {
+  const [program, ...args] = [...wrapper, 'chromium'];
+  const browser = spawn(program, [...args, ...FLAGS, `--user-data-dir=${profile}`, 'about:blank'], {
     stdio: ['ignore', 'ignore', 'pipe', 'pipe', 'pipe'],
   });
   // Chromium's child processes inherit stderr, so 'close' also waits until they stop using the profile.

@@ -12,8 +12,8 @@ interface Entry {
   readonly kind: string;
   /** The member that the event is about, or the message of a warning. */
   readonly text: string;
-  /** The sender or file that a warning is about. */
-  readonly about?: Pick<WarningLine, 'host' | 'path'>;
+  /** What a warning is about. */
+  readonly about?: Pick<WarningLine, 'host' | 'path' | 'onNetwork' | 'option'>;
   /** What a recorded event is about, if that can change again and again. */
   readonly subject?: string | undefined;
   readonly process?: Pick<EventLine, 'process' | 'incarnation'>;
@@ -59,11 +59,16 @@ export class Journal {
       if (!isLocal) this.#metAt = this.#count;
     });
     events.onWarning = ({ code, message, fields }, { isNote = false, isOver }) => {
-      const { host, path } = { ...fields };
+      const { host, path, network, option } = { ...fields };
       this.#keep(isNote ? this.#notes : this.#warnings, MAX_WARNINGS, {
         kind: code,
         text: message,
-        about: { host: textOf(host), path: textOf(path) },
+        about: {
+          host: textOf(host),
+          path: textOf(path),
+          onNetwork: textOf(network),
+          option: textOf(option),
+        },
         isOver,
       });
     };

@@ -53,13 +53,16 @@ export type StatusHead = Readonly<{
 /** In `status`: how much of a limit is used. */
 export type LimitLine = Readonly<{ limit: string; used: number; allowed: number }>;
 
-/** In `status`: a warning that the member remembers, with the sender or file that it is about. */
+/** In `status`: a warning that the member remembers, with the sender, file, network or limit that it is about. */
 export type WarningLine = Readonly<{
   warning: string;
   message: string;
   agoMs: number;
   host?: string | undefined;
   path?: string | undefined;
+  /** A field `network` would mark the line as that of a network. */
+  onNetwork?: string | undefined;
+  option?: string | undefined;
   /** Set if the member knows that the cause has ended. */
   isOver?: boolean | undefined;
 }>;

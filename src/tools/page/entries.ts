@@ -3,9 +3,8 @@ import type { CopyLine, EntryLine } from '../../networkdb/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { printable, StateError, utf8Length } from '../../runtime/index.ts';
 import type { Answered, FoundLine, Received } from '../survey/index.ts';
-import { answeredOf, collect, field, linesOf, named } from '../survey/index.ts';
+import { collect, field, linesOf, named } from '../survey/index.ts';
 import type { Observation } from './monitor.ts';
-import { silentOn, sourcesOf } from './sources.ts';
 import type { EntriesAnswer } from './view.ts';
 
 /** One page of the keys that contain `text`, or the entry `key` with its whole value. */
@@ -28,7 +27,7 @@ type Reader = (
 /** Fetches one page of a table, or one whole entry. @throws GossipError */
 export async function readEntries(
   client: MemberQueries,
-  { survey, tables }: Observation,
+  { networks }: Observation,
   query: URLSearchParams,
 ): Promise<EntriesAnswer> {
   const part = (name: string): string => (query.get(name) ?? '').slice(0, MAX_NAME_LENGTH);
@@ -40,18 +39,20 @@ export async function readEntries(
     from: part('from'),
     key: query.get('key') ?? undefined,
   };
-  const members = sourcesOf(survey).get(network);
-  const keepers = tables.find((one) => one.network === network && !one.isLastKnown)?.keepers ?? [];
-  const holders = members ?? answeredOf(survey).filter(({ name }) => keepers.includes(name));
-  if (holders.length === 0) {
-    const silent = named(silentOn(survey, network));
-    const why = silent === '' ? 'no member is on this network' : `no answer from ${silent}`;
+  const {
+    copies = [],
+    sources = [],
+    standing,
+  } = networks.find((one) => one.network === network) ?? {};
+  if (sources.length === 0) {
+    const absent = named(copies.flatMap(({ member, role }) => (role === 'joining' ? [] : member)));
+    const why = absent === '' ? 'no member has a copy of this network' : `no answer from ${absent}`;
     throw new StateError('ERR_REMOTE', why);
   }
-  const read = members === undefined ? readKept : readHeld;
+  const read = standing === 'kept' ? readKept : readHeld;
   const { member, entries, tookMs } = await askAny(
     client,
-    holders.slice(0, MAX_ASKED),
+    sources.slice(0, MAX_ASKED),
     read,
     wanted,
   );

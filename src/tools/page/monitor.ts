@@ -3,16 +3,16 @@ import type {
   Answered,
   CalledService,
   ClusterEvent,
+  ListedTable,
   Survey,
   Surveyed,
+  SurveyedNetwork,
   Surveyor,
   Tests,
 } from '../survey/index.ts';
-import { answeredOf, faultOf, pauseAfter } from '../survey/index.ts';
+import { answeredOf, faultOf, findNetworks, listTables, pauseAfter } from '../survey/index.ts';
 import { ratesOf, runTests, testable, Timeline } from '../survey/index.ts';
 import { servicesOf, surveyCalls, withFormerCalls } from '../survey/index.ts';
-import type { ListedTable } from './sources.ts';
-import { listTables } from './sources.ts';
 import type { ViewSample } from './view.ts';
 
 /*
@@ -26,6 +26,7 @@ export interface Observation {
   readonly survey: Survey;
   readonly tests: Tests;
   readonly services: readonly CalledService[];
+  readonly networks: readonly SurveyedNetwork[];
   readonly tables: readonly ListedTable[];
   readonly events: readonly ClusterEvent[];
   readonly history: readonly (Omit<ViewSample, 'agoMs'> & { readonly at: number })[];
@@ -89,10 +90,10 @@ export class Monitor {
     await this.#timeline.update(witnessesAmong(answeredOf(found)));
     const survey = this.#withLateFailures(found, startedAt);
     const sample = sampleOf(survey, this.#latest?.survey);
-    const [tests, services, tables] = await Promise.all([
+    const [tests, services, held] = await Promise.all([
       this.#test(survey),
       this.#services(survey),
-      listTables(client, survey, this.#latest?.tables ?? []),
+      this.#held(survey),
     ]);
     const at = client.now();
     const history = [
@@ -104,7 +105,7 @@ export class Monitor {
       survey,
       tests,
       services,
-      tables,
+      ...held,
       events: this.#timeline.events,
       history: history.filter((one) => at - one.at <= HISTORY_MS),
     };
@@ -133,6 +134,17 @@ export class Monitor {
       };
     });
     return { ...survey, members };
+  }
+
+  /** Each network is read from one member, so that a large cluster costs no more than a small one. */
+  async #held(survey: Survey): Promise<Pick<Observation, 'networks' | 'tables'>> {
+    const { client } = this.#surveyor;
+    const networks = await findNetworks(client, survey, this.#latest?.networks);
+    const best = networks.flatMap((one) =>
+      one.standing === 'joined' ? one.sources.slice(0, 1) : [],
+    );
+    const { tables } = await listTables(client, networks, [...new Set(best)], this.#latest?.tables);
+    return { networks, tables };
   }
 
   /** The callers of a large cluster take long to report, so they are asked at most a fifth of the time. */

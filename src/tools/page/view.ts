@@ -33,6 +33,8 @@ export interface ViewMember {
   readonly remark: string;
   readonly address: string;
   readonly hostname: string | null;
+  /** The id of its machine, or else its address. */
+  readonly machine: string;
   readonly tags: readonly string[];
   readonly lagMs: number | null;
   readonly loopMs: number | null;
@@ -42,6 +44,8 @@ export interface ViewMember {
   readonly upMs: number | null;
   /** The networks that it is on; null if it has never answered. */
   readonly networks: readonly string[] | null;
+  /** The other networks of which it has a copy. */
+  readonly kept: readonly string[];
 }
 
 /** Who reaches whom, among a few members of each group. */
@@ -65,16 +69,30 @@ export interface ViewSample {
   readonly loopMs: number;
 }
 
+/** A network, and who has its copies. `survey/networks.ts` explains the words. */
+export interface ViewNetwork {
+  readonly network: string;
+  readonly standing: 'joined' | 'kept' | 'unknown';
+  /** How many have a copy that can be read. */
+  readonly machines: number;
+  readonly copies: readonly Readonly<{
+    member: string;
+    machine: string;
+    role: 'silent' | 'ended' | 'keeper' | 'joining' | 'member';
+  }>[];
+  readonly omittedCopies: number;
+}
+
 export interface ViewTable {
   readonly network: string;
   readonly table: string;
-  readonly entries: number;
+  /** If its standing is `unknown`: the last known number, or null. */
+  readonly entries: number | null;
   /** Its keys and values; null if its members do not report them. */
   readonly bytes: number | null;
   readonly isLasting: boolean | null;
   readonly differs: boolean;
-  /** Null if a member of its network has answered. `kept`: another member holds it. `last known`: nobody answers. */
-  readonly standing: 'kept' | 'last known' | null;
+  readonly standing: ViewNetwork['standing'];
   /** The query of `entries.json` that names it. */
   readonly query: string;
 }
@@ -208,6 +226,9 @@ export interface View {
   readonly reach: ViewReach;
   /** Oldest first. */
   readonly history: readonly ViewSample[];
+  /** Those on the fewest machines come first. */
+  readonly networks: readonly ViewNetwork[];
+  readonly omittedNetworks: number;
   readonly tables: readonly ViewTable[];
   /** How many more tables there are. */
   readonly omittedTables: number;

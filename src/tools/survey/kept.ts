@@ -18,7 +18,8 @@ export function keptOf(survey: Survey): Kept[] {
 export function describeKept(kept: readonly Kept[]): string[] {
   const lines = kept.slice(0, MAX_DESCRIBED).map(({ entries, largest, member, networks }) => {
     const names = largest.map((it) => `${it.network} (${it.entries})`);
-    if (networks > largest.length) names.push(`${networks - largest.length} more`);
+    if (networks > largest.length)
+      names.push(`${networks - largest.length} more; see networkdb tables`);
     const what = entries === 1 ? '1 lasting entry' : `${entries} lasting entries`;
     const where = networks === 1 ? 'a network' : `${networks} networks`;
     return `${member} keeps ${what} of ${where} that it is not on: ${names.join(', ')}`;

@@ -22,15 +22,19 @@ export interface TableCount {
   readonly isLasting: boolean | null;
 }
 
-type Line = Read<TableLine, 'network' | 'entries', 'table' | 'bytes' | 'isLasting' | 'holder'>;
+type Line = Read<
+  TableLine,
+  'network' | 'entries',
+  'table' | 'bytes' | 'isLasting' | 'holder' | 'members'
+>;
 
 interface Counts {
   /** In the order of networks and tables. */
   readonly rows: readonly TableCount[];
-  /** By network: the members that have listed it. */
-  readonly networks: ReadonlyMap<string, { readonly names: ReadonlySet<string> }>;
-  /** With `withKept`, by network without a live holder: a failed member that held its lasting entries. */
-  readonly failedHolders: ReadonlyMap<string, string>;
+  /** By network: the members that have listed it, and those of them that only keep it. */
+  readonly networks: ReadonlyMap<string, Record<'names' | 'keepers', ReadonlySet<string>>>;
+  /** With `withKept`, by network without a live holder: the failed members that held its lasting entries. */
+  readonly failedHolders: ReadonlyMap<string, ReadonlySet<string>>;
   readonly failures: readonly string[];
 }
 
@@ -42,9 +46,9 @@ export async function countTables(
 ): Promise<Counts> {
   const networks = new Map<
     string,
-    { names: Set<string>; tables: Map<string, Map<string, Line>> }
+    { names: Set<string>; keepers: Set<string>; tables: Map<string, Map<string, Line>> }
   >();
-  const failedHolders = new Map<string, string>();
+  const failedHolders = new Map<string, Set<string>>();
   const failures: string[] = [];
   await mapSome(members, WIDTH, async ({ name, via }) => {
     try {
@@ -52,14 +56,14 @@ export async function countTables(
         readLine,
       )) {
         if (line.holder !== null) {
-          failedHolders.set(line.network, line.holder);
+          failedHolders.getOrInsert(line.network, new Set()).add(line.holder);
           continue;
         }
-        const { names, tables } = networks.get(line.network) ?? {
-          names: new Set<string>(),
-          tables: new Map<string, Map<string, Line>>(),
-        };
-        networks.set(line.network, { names: names.add(name), tables });
+        const { names, keepers, tables } = networks.getOrInsertComputed(line.network, () => {
+          return { names: new Set(), keepers: new Set(), tables: new Map() };
+        });
+        names.add(name);
+        if (line.members === 0) keepers.add(name);
         if (line.table === null) continue;
         const copies = tables.get(line.table) ?? new Map<string, Line>();
         // A kept table has a line for each of its writers.
@@ -101,5 +105,6 @@ const readLine = shape<Line>({
   bytes: optional(number),
   isLasting: optional(flag),
   holder: optional(text),
+  members: optional(number),
 });
 const WIDTH = 64;

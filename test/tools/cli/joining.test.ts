@@ -39,7 +39,7 @@ test('get says that it reads from a joining member', async () => {
   const { told } = await shop.run(['get', 'shop', 'flags', 'checkout']);
   assert.match(
     told.join('\n'),
-    /d1 is still joining, so entries may be missing[^]*there is no key/,
+    /d1 is still joining, so entries may be missing[^]*unknown whether there is any key/,
   );
   await shop.close();
 });

@@ -135,7 +135,7 @@ slow('tables names the keys that differ in every network', async () => {
   cluster.network.cut(hosts[0]!, hosts[1]!, 'both', 'streams');
   for (const table of tables) table.set('large', 'x'.repeat(5_000));
   const { output, exitCode } = await runCommand(cluster, ['tables', ...withKey], typed);
-  assert.equal(output.match(/^tenant-\d+ .* large$/gm)?.length, 20);
+  assert.equal(output.match(/^tenant-\d+ .* large +d1 on /gm)?.length, 20);
   assert.equal(exitCode, 1);
   await cluster.close();
 });

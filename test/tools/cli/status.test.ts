@@ -97,7 +97,7 @@ slow('an even split is found from one seed, with its cause and the keys that dif
   assert.equal(exitCode, 1);
   const [members, tables] = [await shop.run(['members']), await shop.run(['tables'])];
   assert.match(members.output, /^d4 +\S+ +alive +2 /m);
-  assert.match(tables.output, /^shop +flags +2 +4 +0 +- +checkout$/m);
+  assert.match(tables.output, /^shop +flags +2 +4 +0 +- +checkout +d1 on /m);
   const [top, rotate] = [await shop.run(['top']), await shop.run(['rotate-key'])];
   assert.match(top.output, /SPLIT in 2 groups/);
   assert.match(rotate.told.join(), /the cluster is split/);

@@ -47,10 +47,10 @@ slow('tables shows entry and member counts, even if the seed is not on the netwo
   const { output, exitCode, told } = await runCommand(cluster, ['tables', ...withKey], typed);
   assert.deepEqual([exitCode, told], [0, []]);
   assert.deepEqual(output.replaceAll(/ +/g, ' ').split('\n'), [
-    'NETWORK TABLE ENTRIES MEMBERS MISSING AT',
-    'shop flags 2 2 0 -',
-    'shop raw 2 2 0 -',
-    'shop services 2 2 0 -',
+    'NETWORK TABLE ENTRIES MEMBERS MISSING AT COPIES',
+    'shop flags 2 2 0 - d2 on 10.1.0.2, d3 on 10.1.0.3',
+    'shop raw 2 2 0 - d2 on 10.1.0.2, d3 on 10.1.0.3',
+    'shop services 2 2 0 - d2 on 10.1.0.2, d3 on 10.1.0.3',
     '',
   ]);
   await cluster.close();

@@ -12,6 +12,7 @@ import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { diagnostics } from '../../../src/tools/diagnostics/index.ts';
 import { Page, send, targetOf } from '../../../src/tools/page/index.ts';
 import { Surveyor } from '../../../src/tools/survey/index.ts';
+import type { Call } from '../../support/chromium.ts';
 import { openPage } from '../../support/chromium.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 
@@ -32,13 +33,18 @@ export async function browse(t: TestContext, shop: Shop) {
   t.after(() => server.close().closeAllConnections());
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const call = await openPage(t, `${origin}/outside/`);
+  return { ...handsOn(call, () => Promise.all([wait(100), shop.sleep(500)])), client, origin };
+}
+
+/** What a test does with an open page. @param pause - lets some of the cluster's time pass */
+export function handsOn(call: Call, pause: () => Promise<unknown>) {
   const evaluate = async (expression: string): Promise<unknown> =>
     (await call<{ result: { value?: unknown } }>('Runtime.evaluate', { expression })).result.value;
   /** Lets the cluster's time pass until a part of the page has the text. */
   const shows = async (selector: string, pattern: RegExp): Promise<void> => {
     let text = '';
     for (let tries = 0; tries < 400 && !pattern.test(text); tries += 1) {
-      await Promise.all([wait(100), shop.sleep(500)]);
+      await pause();
       text = String(await evaluate(`document.querySelector('${selector}')?.innerText`)).replace(
         /\s+/g,
         ' ',
@@ -83,7 +89,7 @@ export async function browse(t: TestContext, shop: Shop) {
     if (text !== '') await call('Input.insertText', { text });
   };
 
-  return { call, click, client, evaluate, origin, photograph, press, shows, type };
+  return { call, click, evaluate, photograph, press, shows, type };
 }
 
 /** Opens the page of a cluster whose member d2 has written these tables. */

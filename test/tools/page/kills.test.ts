@@ -41,7 +41,7 @@ for (const moment of ['before', 'after']) {
     await shop.kill(1);
     if (moment === 'before') found = await survey();
     const tests = await settleFully(shop, runTests(client, found));
-    const { findings } = diagnose(found, tests, { label: '', showsKeys: false });
+    const { findings } = diagnose(found, tests, [], { label: '', showsKeys: false });
     assert.deepEqual(
       findings.map(({ problem }) => problem),
       moment === 'before' ? ['d1 at 10.1.0.1:7946 has stopped: nobody listens there'] : [],

@@ -1,66 +1,126 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { TestContext } from 'node:test';
 import { test } from 'node:test';
+import { setTimeout as wait } from 'node:timers/promises';
 
-import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
-import { json } from '../../../src/index.ts';
+import { pageOfMembers } from '../../../src/tools/page/describe.ts';
+import { Page, send, targetOf } from '../../../src/tools/page/index.ts';
+import { Surveyor } from '../../../src/tools/survey/index.ts';
 import { Callers } from '../../support/callers.ts';
-import { operate } from './browse.ts';
+import { openPage } from '../../support/chromium.ts';
+import { handsOn, operate } from './browse.ts';
+import { CROWDED_ENTRIES, CROWDED_MEMBERS, CROWDED_VIEW } from './crowded-view.ts';
+import { LAYOUT_FAULTS } from './layout-faults.ts';
 
 /*
  * The page with the long names that real clusters have, in headless Chromium. See page-in-chromium.ts.
  */
 
-void test('a value keeps a readable width between a long key and a long writer', async (t) => {
-  const { click, evaluate, photograph, shop, shows } = await operate(t, {});
-  const { db } = await shop.add({ nodeName: 'checkout-service-7d9f8b6c5d-x2k4q' });
-  const sessions = db.network('shop')!.table('sessions', json());
-  const value = { user: 'ada@shop.example', roles: ['admin', 'buyer'], cart: [12, 99, 4_096] };
-  sessions.set('session:3f2b8c1e-7a4d-4e9b-b6f0-5d1c9a8e2f47', value);
-  await shows('.browser', /shop\/sessions/);
-  await click('.browser button', 'sessions');
-  await shows('.entries', /ada@shop/);
-  for (const width of [375, 840, 900, 960, 1280]) {
-    await photograph(`value-${width}`, width, 'light');
-    const shown = await evaluate('document.querySelector(".entries td.wide").offsetWidth');
-    assert.ok(Number(shown) > 250, `${String(shown)} px of ${width}`);
+/** Opens the page on the crowded view, which a test may change. */
+async function crowded(t: TestContext) {
+  const state = { view: CROWDED_VIEW, isKeyRefused: false };
+  // It serves only the page's own files, for which it asks nobody.
+  const page = new Page(new Surveyor(undefined as never, () => []), {
+    label: '',
+    showsValues: true,
+  });
+  const server = createServer((request, response) => {
+    const { name, query } = targetOf(request.url!);
+    const { isKeyRefused } = state;
+    const members = pageOfMembers(CROWDED_MEMBERS, '', Number(query.get('from')));
+    const answer = isKeyRefused
+      ? { view: null, error: 'refused', isKeyRefused }
+      : { view: { ...state.view, members }, error: null, isKeyRefused };
+    if (!name.endsWith('.json')) send(response, page.file(name, query));
+    else response.end(JSON.stringify(name === 'view.json' ? answer : CROWDED_ENTRIES));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  const call = await openPage(t, `http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+  const hands = handsOn(call, () => wait(100));
+  const resize = async (width: number): Promise<void> => {
+    const metrics = { width, height: 860, deviceScaleFactor: 1, mobile: false };
+    await call('Emulation.setDeviceMetricsOverride', metrics);
+    const expression = 'new Promise((done) => requestAnimationFrame(() => setTimeout(done)))';
+    await call('Runtime.evaluate', { expression, awaitPromise: true });
+  };
+  await hands.shows('#timeline', /unlisted/);
+  return { ...hands, resize, state };
+}
+
+void test('no text overlaps, is cut off or is squeezed, in any section and at any width', async (t) => {
+  const { click, evaluate, photograph, resize, shows } = await crowded(t);
+  await click('.browser button');
+  await shows('.entries', /Whole value/);
+  await evaluate('for (const it of document.querySelectorAll("details")) it.open = true');
+  await click('#services .fold');
+  await shows('nav', /^Calls Services Members Traffic Networks Tables Channels Tasks Timeline$/);
+  const widths = Array.from({ length: 18 }, (_, at) => 1_275 - 50 * at);
+  for (const width of [1_280, ...widths, 375, 896, 897, 900, 1_280]) {
+    await resize(width);
+    if ([375, 900, 1_280].includes(width)) await photograph(`crowded-${width}`, width, 'light');
+    assert.equal(await evaluate(LAYOUT_FAULTS), '', `at ${width} px`);
+    await click('nav a', 'Members');
+    const bar = 'document.querySelector("header > div").getBoundingClientRect().bottom';
+    assert.equal(await evaluate(`members.getBoundingClientRect().top >= ${bar}`), true, `${width}`);
+    await evaluate('scrollTo(0, 0)');
   }
 });
 
-void test('the header has at most two lines and all its links, and covers no section', async (t) => {
-  const { call, click, evaluate, photograph, shop, shows } = await operate(t, { orders: ['a'] });
-  for (const letter of 'ab') await shop.settle(shop.node(1).db.joinNetwork(letter.repeat(56)));
-  void cronCoordinator(shop.node(1).db.network('shop')!).run('report', () => undefined);
-  const callers = new Callers(shop);
-  callers.register(shop.node(2), 'orders');
-  await shop.sleep(1_000);
-  callers.call(shop.node(1), 'orders', 2);
-  await shows(
-    'header',
-    /^a{56}, b{56}, shop OK Calls Services Members Traffic Tables Tasks Timeline/,
-  );
-  // A backlog would add this link.
-  await evaluate(
-    'document.querySelector("nav").append(Object.assign(document.createElement("a"), { text: "Channels" }))',
-  );
-  for (const width of [375, 840, 1280]) {
-    await photograph(`header-${width}`, width, 'light');
-    const header = 'document.querySelector("header").offsetHeight';
-    assert.ok(Number(await evaluate(header)) < 90, `at ${width}`);
-    const hidden = `[...document.querySelectorAll('nav a')].filter((link) =>
-      link.getBoundingClientRect().right > Math.min(innerWidth, link.parentNode.getBoundingClientRect().right + 1))`;
-    assert.equal(await evaluate(`${hidden}.length`), 0, `at ${width}`);
-    await click('nav a', 'Members');
-    assert.equal(await evaluate(`members.getBoundingClientRect().top >= ${header}`), true);
+void test('the focus stays in sight and in place, and choices outlast a refused key', async (t) => {
+  const { call, click, evaluate, press, resize, shows, state, type } = await crowded(t);
+  await resize(375);
+  const isInSight = `(({ top, bottom }) => top >= 0 && bottom <= innerHeight)(document.activeElement.getBoundingClientRect())`;
+  for (const [button, text] of [
+    ['last-child', /26–28/],
+    ['first-of-type', /1–25/],
+  ] as const) {
+    await evaluate(`document.querySelector('#members .pager button:${button}').focus()`);
+    await press('Enter', '\r');
+    await shows('#members .pager', text);
+    assert.equal(await evaluate(isInSight), true, button);
   }
+
+  state.view = { ...CROWDED_VIEW, backlogs: [] };
+  await shows('nav', /Tables Tasks/);
+  await evaluate('document.querySelector("nav a[href$=tasks]").focus()');
+  state.view = CROWDED_VIEW;
+  await shows('nav', /Channels/);
+  assert.equal(await evaluate('document.activeElement.innerText'), 'Tasks');
+
+  await click('.browser button', 'customer');
+  await shows('.entries', /Whole value/);
+  await type('.entries input', 'ada');
+  state.isKeyRefused = true;
+  await shows('body', /^networkdb KEY REVOKED Key revoked: refused\. ?$/);
+  state.isKeyRefused = false;
+  await shows('.entries h3', /customer/);
+  assert.equal(await evaluate('document.querySelector(".entries input").value'), 'ada');
+
   await click('nav a', 'Tasks');
   await evaluate('document.querySelector("#tasks").remove()');
   await call('Page.reload');
-  await shows('#tasks', /shop\/report/);
-  assert.equal(
-    await evaluate('scrollY > 0 && tasks.getBoundingClientRect().bottom < innerHeight'),
-    true,
-  );
-  await callers.stop();
+  await shows('#tasks', /missed/);
+  assert.equal(await evaluate('Math.abs(tasks.getBoundingClientRect().top) < 150'), true);
+});
+
+void test("a name in Arabic stays before its figure, and an edge's figures need no pointer", async (t) => {
+  const { evaluate, shows, state } = await crowded(t);
+  state.view = { ...CROWDED_VIEW, notes: ['الطلبات 12'] };
+  await shows('.note', /12$/);
+  const leftOf = (text: string): string => `(() => {
+    const range = document.createRange();
+    const texts = document.createTreeWalker(document.querySelector('.note'), NodeFilter.SHOW_TEXT);
+    while (texts.nextNode() && !texts.currentNode.data.includes('${text}'));
+    const at = texts.currentNode.data.indexOf('${text}');
+    range.setStart(texts.currentNode, at), range.setEnd(texts.currentNode, at + 1);
+    return range.getBoundingClientRect().left;
+  })()`;
+  assert.equal(await evaluate(`${leftOf('الطلبات')} < ${leftOf('12')}`), true);
+  await shows('.edges', /→ الطلبات 36\.1 calls\/s, 58\S*% succeed/);
 });
 
 void test('labels show what differs and fit, and a sample says that it is one', async (t) => {

@@ -129,7 +129,11 @@ slow('viewers share one survey, and a page that nobody opens asks nothing', asyn
 
 test('a long member list is filtered and cut into pages', () => {
   const members = Array.from({ length: 2_000 }, (_, at) => {
-    return { name: `m${at}`, tags: [`zone=${at % 2 === 0 ? 'A' : 'B'}`] } as unknown as ViewMember;
+    return {
+      name: `m${at}`,
+      tags: [`zone=${at % 2 === 0 ? 'A' : 'B'}`],
+      kept: [],
+    } as unknown as ViewMember;
   });
   const { total, from, rows } = pageOfMembers(members, ' zone=b', 975);
   assert.deepEqual([total, from, rows.length, rows.at(-1)?.name], [1_000, 975, 25, 'm1999']);
@@ -206,21 +210,6 @@ slow('members that may not be asked make the verdict unknown', async () => {
   await shop.sleep(600_000);
   const { summary } = await viewOf(shop, pageOf(shop.node(1).db));
   assert.equal(summary, 'UNKNOWN, 3 members, 2 not checked');
-  await shop.close();
-});
-
-slow('the page names the entries that a member keeps of a network that it has left', async () => {
-  const shop = await Shop.of(2);
-  const network = await shop.settle(shop.node(2).db.joinNetwork('tenant'));
-  network.table('t', json(), { lifetime: 'network' }).set('k', 1);
-  network.leave();
-  const { notes } = await viewOf(shop, pageOf(shop.node(1).db));
-  assert.deepEqual(
-    notes,
-    ['d1', 'd2'].map(
-      (it) => `${it} keeps 1 lasting entry of a network that it is not on: tenant (1)`,
-    ),
-  );
   await shop.close();
 });
 

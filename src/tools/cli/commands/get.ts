@@ -45,7 +45,11 @@ export const get: Command = {
       const entry =
         prefix === undefined ? 'entry' : `key with the prefix ${JSON.stringify(prefix)}`;
       const what = key === undefined ? entry : `key ${JSON.stringify(key)}`;
-      throw new Failure(EXIT.problem, `there is no ${what} in the table ${JSON.stringify(table)}`);
+      const where = `${what} in the table ${JSON.stringify(table)}`;
+      const text = holder.isJoining
+        ? `no member with a copy answers, so it is unknown whether there is any ${where}`
+        : `there is no ${where}`;
+      throw new Failure(EXIT.problem, text);
     }
     const omitted = entries - rows.length;
     if (options.isJson) {

@@ -1,7 +1,7 @@
 import { duration, formatAddress, printable } from '../../../runtime/index.ts';
 import type { Survey, Surveyed } from '../../survey/index.ts';
 import { accusersOf, answeredOf, entriesOf, groupNumbers } from '../../survey/index.ts';
-import { groupBy, isAiling, joiningOf, queryNotes } from '../../survey/index.ts';
+import { groupBy, isAiling, queryNotes, waitsOf } from '../../survey/index.ts';
 import type { Column } from '../columns.ts';
 import { fitsScreen } from '../columns.ts';
 import type { Command } from '../command.ts';
@@ -46,7 +46,7 @@ interface Row extends Pick<
   readonly suspectedBy: readonly string[] | null;
   readonly roundTripMs: number | null;
   readonly loopDelayMs: number | null;
-  /** Entries that it lacks compared with other members of its networks. */
+  /** Entries that it lacks compared with the ready members of its networks; null if one has none. */
   readonly missingEntries: number | null;
   readonly entries: number | null;
   readonly version: string | null;
@@ -61,16 +61,18 @@ function describe(survey: Survey): readonly Row[] {
   const accusers = accusersOf(survey);
   const groups = groupNumbers(survey);
   const most = new Map<string, number>();
-  for (const { network, entries } of answered.flatMap(({ status }) => status.networks)) {
-    most.set(network, Math.max(most.get(network) ?? 0, entries));
+  for (const { network, entries, standing } of answered.flatMap(({ status }) => status.networks)) {
+    if (standing !== 'joining') most.set(network, Math.max(most.get(network) ?? 0, entries));
   }
   return survey.members.map((member) => {
     const { name, address, state, roundTripMs, status } = member;
     const { hostname, machine, tags, isDraining, failedAgoMs, isReplaced } = member;
-    const lacks = status?.networks.map(
-      ({ network, entries }) => (most.get(network) ?? 0) - entries,
-    );
-    const joining = joiningOf(status);
+    const lacks = status?.networks.every(({ network }) => most.has(network))
+      ? status.networks.map(({ network, entries }) =>
+          Math.max(0, (most.get(network) ?? 0) - entries),
+        )
+      : undefined;
+    const [joining = null] = waitsOf(status);
     const isMember = state === 'alive' || state === 'suspect';
     const settled = isDraining ? 'draining' : 'ready';
     return {

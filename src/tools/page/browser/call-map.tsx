@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { latencyText, rateText, successText } from '../../survey/calls/figures.ts';
 import type { ViewBox, ViewEdge, ViewMap } from '../view.ts';
 import { labelsOf } from './labels.ts';
-import { count, Section } from './parts.tsx';
+import { count, isolated, Section } from './parts.tsx';
 import { SERVICE_TONES } from './services.tsx';
 
 const BOX = { width: 156, height: 38 };
@@ -34,6 +34,9 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
     [names.join('\n')],
   );
   const failing = edges.filter(({ state }) => state === 'failing');
+  const working = edges.filter(({ state }) => state !== 'failing');
+  const emphasisOf = (edge: ViewEdge): string =>
+    chosen < 0 ? '' : isChosen(edge) ? 'chosen' : 'faded';
   const summary =
     failing.length === 0
       ? 'the last minute'
@@ -47,13 +50,8 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
           role="group"
           aria-label="Map of calls"
         >
-          {[...edges.filter((edge) => !failing.includes(edge)), ...failing].map((edge) => (
-            <Edge
-              edge={edge}
-              boxes={boxes}
-              step={step}
-              emphasis={chosen < 0 ? '' : isChosen(edge) ? 'chosen' : 'faded'}
-            />
+          {[...working, ...failing].map((edge) => (
+            <Edge edge={edge} boxes={boxes} step={step} emphasis={emphasisOf(edge)} />
           ))}
           {boxes.map((box, at) => (
             <Box
@@ -71,6 +69,14 @@ export function CallMap({ map }: { map: ViewMap }): JSX.Element {
         <span class="plain">calls, thicker if more</span>
         <span class="bad dashed">calls fail</span>
       </p>
+      <ul class="items scroll edges" tabIndex={0} aria-label="Calls">
+        {[...failing, ...working].map((edge) => (
+          <li class={`${EDGE_TONES[edge.state]} ${emphasisOf(edge)}`}>
+            {isolated(`${boxes[edge.from]?.label} → ${boxes[edge.to]?.label}`)}{' '}
+            <span class="figure">{figuresOf(edge)}</span>
+          </li>
+        ))}
+      </ul>
       {omittedEdges > 0 && <p class="none">Not shown: {count(omittedEdges)} quieter edges.</p>}
     </Section>
   );
@@ -127,14 +133,17 @@ function Edge(props: {
   const from = props.boxes[edge.from] as ViewBox;
   const to = props.boxes[edge.to] as ViewBox;
   const { line, arrow } = shapeOf(from, to, edge.lanes, props.step);
-  const figures = `${rateText(edge)} calls/s, ${successText(edge) ?? 'none'} succeed`;
   return (
     <g class={`edge ${EDGE_TONES[edge.state]} ${props.emphasis}`}>
-      <title>{`${from.label} → ${to.label}: ${figures}`}</title>
+      <title>{`${from.label} → ${to.label}: ${figuresOf(edge)}`}</title>
       <path d={line} stroke-width={Math.min(4, 1 + 0.6 * Math.log10(1 + edge.perSecond))} />
       <path d={arrow} class="arrow" />
     </g>
   );
+}
+
+function figuresOf(edge: ViewEdge): string {
+  return `${rateText(edge)} calls/s, ${successText(edge) ?? 'none'} succeed`;
 }
 
 /** An edge that points back runs below the middle of its boxes, clear of the edge in the other direction. */

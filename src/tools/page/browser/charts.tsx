@@ -55,12 +55,12 @@ function Chart({
         viewBox="0 0 100 40"
         preserveAspectRatio="none"
         role="img"
-        aria-label={`${title}: at most ${shown(peak)}`}
+        aria-label={latest === undefined ? title : `${title}: at most ${shown(peak)}`}
       >
         {history.length > 1 && <polygon points={`0,40 ${points} 100,40`} />}
         <polyline points={points} />
       </svg>
-      <small class="dim">peak {shown(peak)}</small>
+      <small class="dim">peak {latest === undefined ? '–' : shown(peak)}</small>
     </figure>
   );
 }

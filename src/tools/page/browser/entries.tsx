@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 
 import type { EntriesAnswer, ViewTable } from '../view.ts';
 import type { Column } from './parts.tsx';
-import { Pager, Rows, Search, Verbatim } from './parts.tsx';
+import { isolated, Pager, Rows, Search, Verbatim } from './parts.tsx';
 import { usePolled } from './polling.tsx';
 
 /** Where the operator is in a table. */
@@ -43,7 +43,7 @@ export function Entries(props: {
           <span class="dim">
             {lifetime}
             {table.standing === 'kept' && 'Kept by members that are not on its network. '}
-            {source}
+            {source && isolated(source)}
           </span>
         </div>
         <Search

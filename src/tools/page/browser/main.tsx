@@ -9,6 +9,7 @@ import { CallMap } from './call-map.tsx';
 import { Charts } from './charts.tsx';
 import type { MemberChoice } from './members.tsx';
 import { Members } from './members.tsx';
+import { Networks } from './networks.tsx';
 import { Badge } from './parts.tsx';
 import { usePolled } from './polling.tsx';
 import { Reach } from './reach.tsx';
@@ -44,8 +45,8 @@ function App(): JSX.Element {
   return (
     <>
       <header>
+        <h1>{view?.name ?? 'networkdb'}</h1>
         <div>
-          <h1 title={view?.name}>{view?.name ?? 'networkdb'}</h1>
           <span role="status">
             {verdict && (
               <Badge tone={view === null || error !== null ? 'bad' : toneOf(view)}>{verdict}</Badge>
@@ -53,7 +54,9 @@ function App(): JSX.Element {
           </span>
           <nav aria-label="Sections">
             {(view === null ? [] : sectionsOf(view)).map((name) => (
-              <a href={`#${name.toLowerCase()}`}>{name}</a>
+              <a key={name} href={`#${name.toLowerCase()}`}>
+                {name}
+              </a>
             ))}
           </nav>
           {view !== null && error === null && <span class="dim age">{ageOf(latest)}</span>}
@@ -76,11 +79,8 @@ function App(): JSX.Element {
             <Reach reach={view.reach} />
             <Charts history={view.history} />
           </div>
-          <Tables
-            tables={view.tables}
-            omittedTables={view.omittedTables}
-            showsValues={view.showsValues}
-          />
+          {view.networks.length > 0 && <Networks view={view} />}
+          <Tables view={view} />
           <Activity view={view} />
         </main>
       )}
@@ -98,14 +98,14 @@ function headlineOf({ verdict, serviceProblemCount }: View): string {
 }
 
 /** A feature that has nothing to show gets no section. */
-function sectionsOf({ map, services, tables, backlogs, tasks }: View): string[] {
+function sectionsOf({ map, services, networks, tables, backlogs, tasks }: View): string[] {
   const used = (rows: Record<string, readonly unknown[]>): string[] =>
     Object.keys(rows).filter((name) => rows[name]?.length !== 0);
   return [
     ...used({ Calls: map.edges, Services: services }),
     'Members',
     'Traffic',
-    ...used({ Tables: tables, Channels: backlogs, Tasks: tasks }),
+    ...used({ Networks: networks, Tables: tables, Channels: backlogs, Tasks: tasks }),
     'Timeline',
   ];
 }

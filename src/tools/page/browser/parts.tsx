@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { Fragment } from 'preact';
-import { useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 import { duration } from '../../../runtime/text.ts';
 
@@ -39,9 +39,28 @@ export function Verbatim({ text }: { text: string }): JSX.Element {
   const parts = text.split(/(^\s+|\s{2,}|\s$)/);
   return (
     <span class="text">
-      {parts.map((part, at) => (at % 2 === 0 ? part : <span class="spaces">{part}</span>))}
+      {parts.map((part, at) =>
+        at % 2 === 0 ? isolated(part) : <span class="spaces">{part}</span>,
+      )}
     </span>
   );
+}
+
+/** Keeps words that run from right to left from changing places with the figures and signs beside them. */
+export function isolated(text: string): ComponentChildren {
+  return text.split(RIGHT_TO_LEFT).map((part, at) => (at % 2 === 0 ? part : <bdi>{part}</bdi>));
+}
+
+const WORD = String.raw`[\p{sc=Arab}\p{sc=Hebr}\p{sc=Syrc}\p{sc=Thaa}][\p{L}\p{M}\p{N}_-]*`;
+const RIGHT_TO_LEFT = new RegExp(`(${WORD}(?: ${WORD})*)`, 'u');
+
+const kept = new Map<string, unknown>();
+
+/** As `useState()`, but the operator's choice outlasts its section, which goes while the key is refused. */
+export function useKept<T>(name: string, initial: T): [T, (value: T) => void] {
+  const [value, setValue] = useState(kept.has(name) ? (kept.get(name) as T) : initial);
+  kept.set(name, value);
+  return [value, setValue];
 }
 
 export interface Column<Row> {
@@ -52,7 +71,7 @@ export interface Column<Row> {
   readonly kind?: 'name' | 'number' | 'code' | 'wide';
 }
 
-/** A table whose rows become cards on a narrow screen. */
+/** A table whose rows become cards where its columns have no room. */
 export function Rows<Row>(props: {
   columns: readonly Column<Row>[];
   rows: readonly Row[];
@@ -63,6 +82,20 @@ export function Rows<Row>(props: {
   below?: (row: Row) => JSX.Element | null;
 }): JSX.Element {
   const { columns, rows } = props;
+  const frame = useRef<HTMLDivElement>(null);
+  // It is measured only as a table, so it stays in cards until the frame has grown.
+  const [neededPx, setNeededPx] = useState(0);
+  const [roomPx, setRoomPx] = useState(Infinity);
+  const measure = (): void => {
+    const { clientWidth = Infinity, scrollWidth = 0 } = frame.current ?? {};
+    setRoomPx(clientWidth);
+    if (scrollWidth > clientWidth) setNeededPx(scrollWidth);
+  };
+  useLayoutEffect(measure);
+  useLayoutEffect(() => {
+    addEventListener('resize', measure);
+    return () => removeEventListener('resize', measure);
+  }, []);
   if (rows.length === 0) return <p class="none">{props.ifNone}</p>;
   const below = (content?: JSX.Element | null): ComponentChildren =>
     content && (
@@ -71,7 +104,7 @@ export function Rows<Row>(props: {
       </tr>
     );
   return (
-    <div class="rows">
+    <div class={roomPx < neededPx ? 'rows cards' : 'rows'} ref={frame}>
       <table>
         <thead>
           <tr>
@@ -129,6 +162,10 @@ export function Pager(props: {
   const { back, next } = props;
   const pager = useRef<HTMLDivElement>(null);
   const hasFocus = pager.current?.contains(document.activeElement) === true;
+  // A page of another length moves the buttons.
+  useLayoutEffect(() => {
+    if (hasFocus) pager.current?.scrollIntoView({ block: 'nearest' });
+  }, [props.text]);
   if (back === null && next === null && !hasFocus) return null;
   return (
     <div class="pager" ref={pager}>

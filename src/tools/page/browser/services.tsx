@@ -1,17 +1,26 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 
 import { latencyText, rateText, successText } from '../../survey/calls/figures.ts';
 import type { View, ViewCalls, ViewInstance, ViewService } from '../view.ts';
 import type { Column, Tone } from './parts.tsx';
-import { Badge, count, Pager, Rows, Search, Section, Verbatim } from './parts.tsx';
+import {
+  Badge,
+  count,
+  isolated,
+  Pager,
+  Rows,
+  Search,
+  Section,
+  useKept,
+  Verbatim,
+} from './parts.tsx';
 
 const PAGE_SERVICES = 40;
 
 /** A row for each service of `networkdb/registry`. Its instances unfold below it. */
 export function Services({ view }: { view: View }): JSX.Element {
-  const [choice, choose] = useState({ filter: '', from: 0 });
-  const [unfolded, setUnfolded] = useState<readonly string[]>([]);
+  const [choice, choose] = useKept('services', { filter: '', from: 0 });
+  const [unfolded, setUnfolded] = useKept<readonly string[]>('unfolded', []);
   const wanted = choice.filter.trim().toLowerCase();
   const found = view.services.filter((one) => wordsOf(one).includes(wanted));
   const from = choice.from < found.length ? choice.from : 0;
@@ -94,7 +103,7 @@ function Instances({ service }: { service: ViewService }): JSX.Element {
         <p class="dim">Not shown: {count(omittedInstances)} more. See networkdb services.</p>
       )}
       {instances.length + omittedInstances === 0 && <p class="dim">No member has registered.</p>}
-      {callers !== '' && <p class="dim">Called by {callers}.</p>}
+      {callers !== '' && <p class="dim">Called by {isolated(callers)}.</p>}
     </div>
   );
 }

@@ -1,33 +1,32 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 
 import { byteSize } from '../../../runtime/text.ts';
 import type { View, ViewTable } from '../view.ts';
 import type { Place } from './entries.tsx';
 import { Entries } from './entries.tsx';
-import { Badge, count, Search, Section, Verbatim } from './parts.tsx';
+import { Badge, count, Search, Section, useKept, Verbatim } from './parts.tsx';
 
 const START: Place = { search: '', trail: [] };
 
 /** The list of tables, beside the entries of the chosen one. Values can be secrets, so only a click opens a table. */
-export function Tables({
-  tables,
-  omittedTables,
-  showsValues,
-}: Pick<View, 'tables' | 'omittedTables' | 'showsValues'>): JSX.Element | null {
-  const [filter, setFilter] = useState('');
-  const [clicked, setClicked] = useState<ViewTable | null>(null);
+export function Tables({ view }: { view: View }): JSX.Element | null {
+  const { networks, tables, omittedTables, showsValues } = view;
+  const [filter, setFilter] = useKept('tables', '');
+  const [clicked, setClicked] = useKept<ViewTable | null>('table', null);
   // The filter can take the chosen table off the page for a while, so its place is kept here.
-  const [place, goTo] = useState(START);
+  const [place, goTo] = useKept('place', START);
   const choose = (table: ViewTable | null): void => {
     setClicked(table);
     goTo(START);
   };
   // Members do not report an empty table. The chosen one stays, and with it the operator's search.
+  const { standing = 'unknown' } =
+    networks.find(({ network }) => network === clicked?.network) ?? {};
+  const entries = standing === 'unknown' || omittedTables > 0 ? null : 0;
   const all =
     clicked === null || tables.some(({ query }) => query === clicked.query)
       ? tables
-      : [...tables, { ...clicked, entries: 0, bytes: null, differs: false, standing: null }];
+      : [...tables, { ...clicked, entries, bytes: null, differs: false, standing }];
   if (all.length === 0) return null;
   const wanted = filter.trim().toLowerCase();
   const found = all.filter((one) => nameOf(one).toLowerCase().includes(wanted));
@@ -53,11 +52,12 @@ export function Tables({
                 >
                   <Verbatim text={nameOf(one)} />
                   {one.differs && <Badge tone="bad">differs</Badge>}
-                  {one.standing !== null && (
-                    <Badge tone={one.standing === 'kept' ? 'plain' : 'warn'}>{one.standing}</Badge>
+                  {one.standing === 'kept' && <Badge tone="plain">kept</Badge>}
+                  {one.standing === 'unknown' && one.entries !== null && (
+                    <Badge tone="warn">last known</Badge>
                   )}
                   <span class="dim">
-                    {count(one.entries)}
+                    {one.entries === null ? 'unknown' : count(one.entries)}
                     {one.bytes !== null && ` · ${byteSize(one.bytes)}`}
                   </span>
                 </button>

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { duration } from '../../../runtime/text.ts';
 import type { View } from '../view.ts';
 import type { Tone } from './parts.tsx';
+import { isolated } from './parts.tsx';
 import { ServiceTrouble } from './services.tsx';
 
 const TONES: Readonly<Record<View['verdict'], Tone>> = {
@@ -57,7 +58,7 @@ export function Verdict({ view }: { view: View }): JSX.Element {
         <ul class="findings past">
           {lastKnown.map(({ problem, ageMs, count }) => (
             <li>
-              <p>{problem}</p>
+              <p>{isolated(problem)}</p>
               <p class="dim">
                 Last known, {duration(ageMs)} ago.{' '}
                 {count > 1 ? 'Those members no longer answer.' : 'That member no longer answers.'}
@@ -73,13 +74,13 @@ export function Verdict({ view }: { view: View }): JSX.Element {
           </summary>
           <ul>
             {cured.map(({ problem }) => (
-              <li>{problem}</li>
+              <li>{isolated(problem)}</li>
             ))}
           </ul>
         </details>
       )}
       {notes.map((note) => (
-        <p class="dim note">Note: {note}</p>
+        <p class="dim note">Note: {isolated(note)}</p>
       ))}
     </section>
   );
@@ -95,7 +96,7 @@ const UNFOLDED_FIXES = 4;
 
 /** The problems that have one fix. A slow database fails every check, and those must not fill the screen. */
 function Problems({ fix, findings }: { fix: string; findings: View['findings'] }): JSX.Element {
-  const lines = findings.map((finding) => <p>{textOf(finding)}</p>);
+  const lines = findings.map((finding) => <p>{isolated(textOf(finding))}</p>);
   return (
     <li>
       {lines.slice(0, UNFOLDED)}
@@ -105,7 +106,7 @@ function Problems({ fix, findings }: { fix: string; findings: View['findings'] }
           {lines.slice(UNFOLDED)}
         </details>
       )}
-      <p class="dim">Fix: {fix}</p>
+      <p class="dim">Fix: {isolated(fix)}</p>
     </li>
   );
 }

@@ -24,3 +24,5 @@ export interface Shared {
 
 /** A problem that is over is still shown for this long. */
 export const RECENT_MS = 600_000;
+/** The share of a limit from which its use is a problem. */
+export const NEAR_LIMIT = 0.8;

@@ -3,9 +3,11 @@ import { groupBy, MAX_NAMED, named } from '../asking.ts';
 import type { PastWarning, Status } from '../status.ts';
 import type { Answered } from '../surveyed.ts';
 import type { Finding } from './finding.ts';
-import { RECENT_MS } from './finding.ts';
+import { NEAR_LIMIT, RECENT_MS } from './finding.ts';
 import { sharedText } from './grouping.ts';
 import { comparedKeys } from './keys.ts';
+import type { Evidence } from './warning-causes.ts';
+import { causeOf } from './warning-causes.ts';
 
 /*
  * Findings about single members: their event loops, settings, limits, files and warnings.
@@ -155,21 +157,27 @@ export function findUnwritable(members: readonly Answered[]): Finding[] {
 }
 
 /** Recent warnings that no other finding covers, each cause once. */
-export function findWarnings(members: readonly Answered[]): Finding[] {
+export function findWarnings(members: readonly Answered[], evidence: Evidence): Finding[] {
   const recent = members
     .flatMap((member) => member.status.warnings.map((warning) => ({ member, ...warning })))
     .filter(({ warning, agoMs }) => agoMs <= RECENT_MS && !COVERED.has(warning))
     .filter((past) => !isHarmless(past, members))
     .filter(({ member, path }) => !member.status.files.some((file) => file.path === path))
+    .map((past) => ({ ...past, cause: causeOf(past, past.member, evidence) }))
+    .filter(({ cause }) => cause !== 'found')
     .sort((a, b) => a.agoMs - b.agoMs);
-  const causes = groupBy(recent, (one) => `${one.warning} ${one.message.replace(/:\d+\b/g, '')}`);
+  // A network's only copy moves, and each holder warns in its turn.
+  const causes = groupBy(recent, ({ warning, message, onNetwork }) => {
+    const subject = warning === 'WARN_ONE_COPY' ? onNetwork : null;
+    return `${warning} ${subject ?? message.replace(/:\d+\b/g, '')}`;
+  });
   return [...causes.values()].map(([latest, ...earlier]) => ({
     code: latest.warning,
     problem: `${latest.member.name} warned ${duration(latest.agoMs)} ago, ${latest.warning}: ${latest.message}`,
     fix:
       FIXES.get(latest.warning) ??
       'the message says what to do; docs/reference/warnings.md has more on each code',
-    isCured: isOver(latest, latest.member, members),
+    isCured: latest.cause === 'over' || isOver(latest, latest.member, members),
     shared: {
       members: [latest, ...earlier].map(({ member }) => member.name),
       what: 'have warned',
@@ -262,4 +270,3 @@ const NOTED_STALL_MS = 500;
 /** With the default timings, a member that stalls this long misses a probe, and is suspected. */
 const LONG_STALL_MS = 2_000;
 const STALLED_SHARE = 0.05;
-const NEAR_LIMIT = 0.8;

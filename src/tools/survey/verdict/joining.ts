@@ -1,5 +1,5 @@
 import { duration } from '../../../runtime/index.ts';
-import { counted, named } from '../asking.ts';
+import { counted, groupBy, named } from '../asking.ts';
 import type { Status } from '../status.ts';
 import type { Answered, Survey } from '../surveyed.ts';
 import { answeredOf } from '../surveyed.ts';
@@ -17,26 +17,28 @@ const MAX_NOTES = 3;
 const FIX =
   'remove the cause that it names: it needs seeds that answer, the key and label of the cluster, a name of its own, and TCP to the members';
 
-/** The network on which a member has been joining longest. */
-export interface Joining {
-  readonly network: string;
+/** Networks that a member is still joining for one reason. */
+export interface Wait {
+  /** Their names, for a sentence. */
+  readonly networks: string;
+  /** The longest. */
   readonly forMs: number;
   readonly reason: string;
   /** The part of the reason that says how to end the wait. */
   readonly wayOut: string | null;
 }
 
-/** Null if the member is ready on all its networks, or has not said. */
-export function joiningOf(status: Status | null): Joining | null {
-  const all = (status?.networks ?? [])
+/** The longest first. None if the member is ready on all its networks, or has not said. */
+export function waitsOf(status: Status | null): Wait[] {
+  const joining = (status?.networks ?? [])
     .filter(({ standing }) => standing === 'joining')
-    .map(({ network, joiningMs, joiningReason, joiningWayOut }) => ({
-      network,
-      forMs: joiningMs ?? 0,
-      reason: joiningReason ?? 'it does not say why',
-      wayOut: joiningWayOut,
-    }));
-  return all.sort((a, b) => b.forMs - a.forMs)[0] ?? null;
+    .sort((a, b) => (b.joiningMs ?? 0) - (a.joiningMs ?? 0));
+  return [...groupBy(joining, ({ joiningReason }) => joiningReason)].map(([reason, same]) => ({
+    networks: named(same.map(({ network }) => network)),
+    forMs: same[0].joiningMs ?? 0,
+    reason: reason ?? 'it does not say why',
+    wayOut: same[0].joiningWayOut,
+  }));
 }
 
 export function findStuckJoiners(survey: Survey): Finding[] {
@@ -52,10 +54,14 @@ export function findStuckJoiners(survey: Survey): Finding[] {
 }
 
 export function joiningNotes(survey: Survey): string[] {
-  const notes = joinersOf(survey).flatMap(({ isStuck, text }) => (isStuck ? [] : text));
-  if (notes.length <= MAX_NOTES) return notes;
-  const rest = counted(notes.length - MAX_NOTES, 'more member is', 'more members are');
-  return [...notes.slice(0, MAX_NOTES), `${rest} joining`];
+  const patient = joinersOf(survey).filter(({ isStuck }) => !isStuck);
+  const members = [...groupBy(patient, ({ member }) => member).values()];
+  const notes = members.slice(0, MAX_NOTES).flatMap((all) => all.slice(0, MAX_NOTES));
+  const rest = counted(members.length - MAX_NOTES, 'more member is', 'more members are');
+  return [
+    ...notes.map(({ text }) => text),
+    ...(members.length > MAX_NOTES ? [`${rest} joining`] : []),
+  ];
 }
 
 /** Members that listen but are on no network. They share nothing yet, which an OK alone would hide. */
@@ -71,13 +77,12 @@ export function noNetworkNotes(members: readonly Answered[]): string[] {
 function joinersOf(
   survey: Survey,
 ): { member: string; isStuck: boolean; text: string; fix: string }[] {
-  return answeredOf(survey).flatMap(({ name, status }) => {
-    const joining = joiningOf(status);
-    if (joining === null) return [];
-    const { forMs, network, reason, wayOut } = joining;
-    const isStuck = forMs >= (wayOut === null ? STUCK_MS : WARNED_MS);
-    const cause = isStuck && wayOut !== null ? reason.replace(` (${wayOut})`, '') : reason;
-    const text = `${name} has been joining ${network} for ${duration(forMs)}, because ${cause}`;
-    return { member: name, isStuck, text, fix: wayOut ?? FIX };
-  });
+  return answeredOf(survey).flatMap(({ name, status }) =>
+    waitsOf(status).map(({ forMs, networks, reason, wayOut }) => {
+      const isStuck = forMs >= (wayOut === null ? STUCK_MS : WARNED_MS);
+      const cause = isStuck && wayOut !== null ? reason.replace(` (${wayOut})`, '') : reason;
+      const text = `${name} has been joining ${networks} for ${duration(forMs)}, because ${cause}`;
+      return { member: name, isStuck, text, fix: wayOut ?? FIX };
+    }),
+  );
 }
