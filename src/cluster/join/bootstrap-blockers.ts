@@ -71,7 +71,12 @@ function missingAnswers(context: Context, joining?: Joining): BootstrapBlocker[]
   const closed = [...hosts].flatMap((host) =>
     hasOldCopy ? closedBesideOldCopy(host) : hosts.size > 1 ? closedBesideNoCopy(host) : [],
   );
-  if (isServing === true && !isOwnService) return [...closed, ...blockersAt(strangers)];
+  if (isServing === true && !isOwnService) {
+    // A host that this node has started without may still have the latest file of another network.
+    const ofSeeds = hasOldCopy ? seedBlockers(context, [], true) : [];
+    const silent = ofSeeds.filter((it) => it.kind === 'silentHost' && !it.mayBeTwin);
+    return [...closed, ...silent, ...blockersAt(strangers)];
+  }
   // Gossip from a third service can make a replica a member without saying which networks it is on. So we wait for the
   // replica's own answer.
   const awaited = isOwnService ? localProcesses.awaited : [];

@@ -293,17 +293,8 @@ export class Keepers implements KeeperHooks {
       });
     const isLoss = node !== null && node !== localName && !attachments.isHolder(network, node);
     if (isLoss && nodes.isFailed(node)) this.#freshness.holderFailed(own, node);
-    if (!isKeeper(own.copy) && (own.holdsLasting !== true || this.recruiter.isSettled(network)))
-      return;
-    if (isLoss) {
-      const { file, keeps } = attachments.peer(node, network) ?? {};
-      // A last copy that a stop has handed on would otherwise stay alone for a whole deploy.
-      const origin = keeperOrigin(own.copy);
-      const isHeir = origin?.kind === 'asked' && origin.isLast && origin.by === node;
-      // A keeper does not wait for a member that has left no file behind: its own copy is the only one.
-      const isReplica = keeps === undefined && !isKeeper(own.copy);
-      this.recruiter.lost(network, node, !isHeir && (isReplica || file !== undefined));
-    }
+    if (!isKeeper(own.copy) && this.recruiter.isSettled(network)) return;
+    if (isLoss) this.recruiter.lost(network, node);
     this.#agenda.soon(network);
   }
 
@@ -313,7 +304,7 @@ export class Keepers implements KeeperHooks {
     if (own !== undefined && isKeeper(own.copy)) this.#agenda.after(network, GROWTH_MS);
     if (own !== undefined) this.#emptyStarts.stored(own);
     if (own === undefined || own.holdsLasting === true) return;
-    this.otherFiles.changed(network);
+    this.otherFiles.began(network);
     if (!this.recruiter.isSettled(network)) this.#agenda.soon(network);
   }
 
@@ -516,7 +507,6 @@ export class Keepers implements KeeperHooks {
     if (sizeOf(state, network).entries === 0) return void this.#spare.delete(network);
     if (replica.liveLasting(network) > 0 && this.#dropIfWiped(network)) return;
     this.#beginDormant(network, 'wake', { kind: this.#spare.has(network) ? 'spare' : 'file' });
-    this.recruiter.awaitDeploy(network);
   }
 
   #review(network: string): void {

@@ -1,5 +1,5 @@
 import type { Uses } from '../../replica/context.ts';
-import { isReady } from '../../replica/copy-state.ts';
+import { isReady, keeperOrigin } from '../../replica/copy-state.ts';
 import { OTHER_NETWORKS } from '../../replica/file-marks.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
@@ -30,6 +30,13 @@ export class OtherFiles {
 
   constructor(state: Context) {
     this.#state = state;
+  }
+
+  /** Call this when a network gets its first entry. One that comes during a stop is from a holder that goes on. */
+  began(network: string): void {
+    if (!this.#state.life.hasLeft) this.changed(network);
+    else if (this.#state.options.file !== null)
+      this.stop(network, otherHolders(this.#state, network));
   }
 
   /** Call this when a network's holders or lasting entries have changed. */
@@ -88,27 +95,37 @@ export class OtherFiles {
    * file that is missing hides none.
    */
   #countOthers(): void {
-    const { attachments, membership, nodes, replica } = this.#state;
-    const { failureReports, fileMarks } = replica;
+    const { attachments, membership, replica } = this.#state;
+    const { fileMarks } = replica;
     if (membership.readiness.isAmongStrangers()) return;
-    const isLacked = (peer: string, network: string): boolean =>
+    const savers = this.#countSavers((it) => attachments.held(it) === undefined);
+    fileMarks.setOtherFiles(OTHER_NETWORKS, savers > 1 ? savers : 0);
+    const before = fileMarks.doubtOf(OTHER_NETWORKS);
+    // A host whose file is back may have asked this node to keep its networks.
+    const wasLacked = (it: string): boolean =>
+      attachments.held(it) === undefined || keeperOrigin(attachments.copyOf(it))?.kind === 'asked';
+    if (typeof before === 'number' && before - this.#countSavers(wasLacked) <= 1)
+      fileMarks.setDoubt(OTHER_NETWORKS, 0);
+  }
+
+  /** The number of other files that save any of some networks. */
+  #countSavers(isOneOf: (network: string) => boolean): number {
+    const { attachments, nodes, replica } = this.#state;
+    const counts = (peer: string, network: string): boolean =>
       attachments.peer(peer, network)?.holdsLasting === true &&
       this.#saves(network, peer) &&
-      attachments.held(network) === undefined;
+      isOneOf(network);
     const savers = new Set(
       attachments
         .peers()
         .filter(
           (peer) =>
-            nodes.isActive(peer) && attachments.networksOf(peer).some((it) => isLacked(peer, it)),
+            nodes.isActive(peer) && attachments.networksOf(peer).some((it) => counts(peer, it)),
         ),
     );
-    for (const { holder, network } of failureReports.idleHolders())
-      if (isLacked(holder, network)) savers.add(holder);
-    fileMarks.setOtherFiles(OTHER_NETWORKS, savers.size > 1 ? savers.size : 0);
-    const before = fileMarks.doubtOf(OTHER_NETWORKS);
-    if (typeof before === 'number' && before - savers.size <= 1)
-      fileMarks.setDoubt(OTHER_NETWORKS, 0);
+    for (const { holder, network } of replica.failureReports.idleHolders())
+      if (counts(holder, network)) savers.add(holder);
+    return savers.size;
   }
 
   /** A holder whose port is closed has crashed before this node, and no longer outnumbers it. */

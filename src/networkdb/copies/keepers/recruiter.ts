@@ -1,8 +1,9 @@
 import { announcesFile, encodeKeepRequest, profileOf, WRITES_KIND } from '../../../codec/index.ts';
+import { formatAddress } from '../../../runtime/index.ts';
 import type { PerNetwork } from '../../network-states.ts';
 import { isDraining } from '../../ownership/candidates.ts';
 import type { Uses } from '../../replica/context.ts';
-import { isKeeper, isReady, isWhole, keeperOrigin } from '../../replica/copy-state.ts';
+import { isKeeper, isReady, isWhole } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
@@ -15,19 +16,19 @@ import { bystandersOf } from '../hand-over/bystanders.ts';
 import { stuckMs } from '../../replication/index.ts';
 import type { Agenda } from './agenda.ts';
 import { Ages } from './ages.ts';
-import { sizeOf } from '../size.ts';
+import { liveSizeOf, sizeOf } from '../size.ts';
 import { costOf } from './room.ts';
 import { hasRecentDeletes } from './wipes.ts';
 
 /*
- * A holder asks another member to become a keeper if that one is further from it than all holders: on another machine,
- * or failing that at another address, or in another process. Holders that flushes pass over (`flush/keeper-waits.ts`)
- * count as none.
+ * A holder asks another member to become a keeper, at once, if that one is further from it than all holders: on another
+ * machine, or failing that at another address, or in another process. Holders that flushes pass over
+ * (`flush/keeper-waits.ts`) count as none.
  *
- * It prefers the furthest member, then one that has not refused or failed lately, one with a tables file, one with
- * another tag `zone`, and then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the cluster.
- * A network's first keeper is no newcomer, which may be a job. A later one may be, or a deploy would move all copies
- * to the members that it stops next.
+ * It prefers the furthest member, then one that has not refused or failed lately, one with a tables file, one in another
+ * zone, and then the next by name. A hash would spread the copies more evenly, but a stop would then dial much of the
+ * cluster. Newcomers come last, because they may be jobs. But not after a stop, or a deploy would move all copies to the
+ * members that it stops next.
  */
 
 type Context = Uses<
@@ -54,36 +55,33 @@ type Parts = Pick<
 
 /** At a stop, a member that has agreed gets this long to show up as a holder. */
 const ANSWER_MS = 1_000;
-/** A holder that may return from a stop and is no job, or may start with this node, gets this long for that. So a deploy copies nothing, unless a flush needs the copy. */
-const DEPLOY_MS = 30_000;
+/** If two holders have tables files, one that has stopped counts for this long, so that its restart moves nothing. */
+const RESTART_MS = 30_000;
 /** The most members that are asked within `ROUND_MS`, or at a stop unless most hang. When a whole cluster stops, everybody refuses. */
 const MAX_ASKED = 6;
 /** A member that has refused a network, or is stuck, is not asked again within this time. */
 const ROUND_MS = 60_000;
-/** The pause after a keeper that has gone within `ROUND_MS` doubles between these, because the copy may be what kills it. */
-const MIN_PAUSE_MS = 1_000;
-const MAX_PAUSE_MS = 600_000;
-/** A flush ends a pause of up to this length, which three keepers in a row have caused. */
-const SHORT_PAUSE_MS = 4_000;
 /** The process that saves a shared file is asked this often, and so is a stand-in. */
 const REMINDER_MS = 5_000;
 /** How long a refusal or a failure makes a member a worse choice for all networks. */
 const DOUBT_MS = 600_000;
-/** A network counts as short of copies once it has been for longer than a deploy explains. */
+/** A network counts as short of copies once it has been for this long. */
 const SCARCE_MS = 60_000;
 
 /** The search for one network's keeper. */
 interface Search {
   /** When each member was last asked. */
   readonly askedAt: Map<string, number>;
+  /** The same by address, for keepers that have failed since. The copy may be what kills them, and a restart has a new name. */
+  readonly fatalAt: Map<string, number>;
   /** The member whose answer is due, or that has agreed and is no holder yet. */
   asking: { readonly member: string } | null;
   /** Whether a member has refused since the network last had enough copies, and whether that has been reported. */
   refusal: 'none' | 'heard' | 'reported';
-  notBefore: number;
-  deployEndsAt: number;
-  pauseMs: number;
-  hasLostHolder: boolean;
+  /** Whether the holder that went last has stopped, and was no job. */
+  mayBeDeploy: boolean;
+  /** How far away that holder's tables file is, and until when it counts. */
+  saved: { readonly apart: number; readonly until: number } | null;
   /** Since when the network has had too few copies, although the cluster has a place for another. */
   scarceSince: number | null;
 }
@@ -104,10 +102,9 @@ export class Recruiter {
       askedAt: new Map(),
       asking: null,
       refusal: 'none',
-      notBefore: -Infinity,
-      deployEndsAt: -Infinity,
-      pauseMs: 0,
-      hasLostHolder: false,
+      fatalAt: new Map(),
+      mayBeDeploy: false,
+      saved: null,
       scarceSince: null,
     }));
   }
@@ -136,31 +133,28 @@ export class Recruiter {
     return asking !== null && !this.#parts.state.attachments.isHolder(network, asking.member);
   }
 
-  /** Asks nobody for as long as the other holders of a deploy may need to start, unless a copy is lacking already. */
-  awaitDeploy(network: string): void {
+  /** Call this when another holder has gone. One that runs, and has given up the only other copy, has refused it. */
+  lost(network: string, holder: string): void {
+    const { state } = this.#parts;
+    const { attachments, clock, localName, nodes, replica } = state;
     const search = this.#searches.of(network);
-    if (search.scarceSince === null)
-      search.deployEndsAt = this.#parts.state.clock.now() + DEPLOY_MS;
-  }
-
-  /** Call this when another holder has gone. @param mayReturn - whether a restart would make it a holder again */
-  lost(network: string, holder: string, mayReturn: boolean): void {
-    const { clock, nodes } = this.#parts.state;
-    const search = this.#searches.of(network);
-    search.hasLostHolder = true;
-    const isEarly = clock.now() - (search.askedAt.get(holder) ?? -Infinity) < ROUND_MS;
-    search.askedAt.delete(holder);
+    const attachment = attachments.peer(holder, network);
+    if (nodes.isFailed(holder)) {
+      this.#doubt(holder);
+      search.fatalAt.set(this.#addressOf(holder), search.askedAt.get(holder) ?? -Infinity);
+    }
+    const hasGivenUp = nodes.isActive(holder) && attachment !== undefined;
+    if (!hasGivenUp || this.#hasTwoMachines(network)) search.askedAt.delete(holder);
     if (search.asking?.member === holder) search.asking = null;
-    if (nodes.get(holder)?.state === 'left')
-      return mayReturn && !this.ages.seemsJob(holder) ? this.awaitDeploy(network) : undefined;
-    if (nodes.isFailed(holder) || isEarly) this.#doubt(holder);
-    search.pauseMs = isEarly
-      ? Math.min(Math.max(MIN_PAUSE_MS, 2 * search.pauseMs), MAX_PAUSE_MS)
-      : 0;
-    search.notBefore = Math.max(search.notBefore, clock.now() + search.pauseMs);
+    search.mayBeDeploy = nodes.get(holder)?.state === 'left' && !this.ages.seemsJob(holder);
+    // With a file of its own, a kill of this node loses nothing either.
+    const isSaved = search.mayBeDeploy && replica.file === 'own' && attachment?.file === 'own';
+    search.saved = isSaved
+      ? { apart: apart(state, localName, holder), until: clock.now() + RESTART_MS }
+      : null;
   }
 
-  /** Asks a member if the network needs another copy, and that is due. @param need - what a flush is waiting for */
+  /** Asks a member if the network needs another copy. @param need - what a flush is waiting for */
   review(own: OwnAttachment, need?: Need): void {
     const { network } = own;
     const { clock, options, warn } = this.#parts.state;
@@ -189,14 +183,13 @@ export class Recruiter {
     const places = this.#places(network, need);
     if (need !== 'file')
       search.scarceSince = places.length === 0 ? null : (search.scarceSince ?? now);
-    const dueAt = Math.max(search.notBefore, need === undefined ? search.deployEndsAt : -Infinity);
-    if (now < dueAt && (need === undefined || search.pauseMs > SHORT_PAUSE_MS))
-      return this.#agenda.after(network, dueAt - now);
-    const member = this.#nextOf(own, search, places);
+    const due = need === undefined ? this.#withoutFlush(network, search, places) : places;
+    const member = this.#nextOf(network, search, due);
     if (member !== undefined) return this.#recruit(network, search, member, false);
-    if (search.refusal !== 'heard' || need !== undefined || places.length === 0) return;
+    const asked = due.filter((it) => search.askedAt.has(it));
+    if (search.refusal !== 'heard' || need !== undefined || asked.length === 0) return;
     search.refusal = 'reported';
-    warn.noRoomForCopy(network, costOf(sizeOf(this.#parts.state, network)), places);
+    warn.noRoomForCopy(network, costOf(liveSizeOf(this.#parts.state, network)), asked);
   }
 
   /** Call this when a flush has resolved on one host. It warns if the cluster has another that should have the writes. */
@@ -214,22 +207,23 @@ export class Recruiter {
       ...failed.map(({ name }) => name),
       ...this.#bystanders(network),
     ]);
-    if (others.length > 0) warn.flushedOneCopy(network, others, holders.length + 1);
+    const wasAsked = (it: string): boolean =>
+      attachments.isHolder(network, it) ||
+      nodes.isFailed(it) ||
+      this.#searches.get(network)?.askedAt.has(it) === true;
+    if (others.length > 0)
+      warn.flushedOneCopy(network, others.filter(wasAsked), holders.length + 1);
   }
 
   /** Begins the search of a node that is stopping, which asks even if it would otherwise ask nobody. */
   lastResort(network: string): LastResort {
-    const { attachments, clock, replica } = this.#parts.state;
+    const { attachments, clock } = this.#parts.state;
     const asked = new Set<string>();
     const unanswered = new Set<string>();
     let awaited: { readonly member: string; readonly until: number } | null = null;
     const askNext: LastResort['askNext'] = (going, onAnswer) => {
-      const isWorthIt =
-        replica.liveLasting(network) > 0 ||
-        replica.failureReports.hasEverHeld(network) ||
-        hasRecentDeletes(this.#parts.state, network);
       const isEnough = asked.size >= MAX_ASKED && 2 * unanswered.size <= asked.size;
-      if (!isWorthIt || isEnough) return;
+      if (isEnough || !this.#isWorthCopies(network)) return;
       const others = this.#ranked(network, this.#bystanders(network));
       const member = [...going, ...others].find(
         (it) => !asked.has(it) && this.#parts.links.isUsable(it),
@@ -273,18 +267,22 @@ export class Recruiter {
     return otherHolders(state, network).filter((it) => keeperWaits.isPassedOver(network, it));
   }
 
-  /** Whether a network is worth copies. Tombstones alone are, while an absent holder may have what they delete. */
   #isWanted(own: OwnAttachment): boolean {
     const { state } = this.#parts;
     const { network } = own;
     const isAble = isKeeper(own.copy)
       ? isWhole(own.copy) && !isDraining(state, state.localName)
       : isReady(own.copy);
-    if (!isAble) return false;
-    if (state.replica.liveLasting(network) > 0) return true;
+    return isAble && this.#isWorthCopies(network);
+  }
+
+  /** Tombstones alone are, while they are recent, or an absent holder may have what they delete. */
+  #isWorthCopies(network: string): boolean {
+    const { state } = this.#parts;
     return (
-      sizeOf(state, network).entries > 0 &&
-      state.replica.failureReports.holders(network).length + this.#passedOver(network).length > 0
+      state.replica.liveLasting(network) > 0 ||
+      hasRecentDeletes(state, network) ||
+      (sizeOf(state, network).entries > 0 && state.replica.failureReports.hasEverHeld(network))
     );
   }
 
@@ -294,6 +292,20 @@ export class Recruiter {
     return need === 'file'
       ? bystanders.filter((it) => this.#hasFile(it))
       : this.#helpful(network, bystanders);
+  }
+
+  /** Those that may be asked although no flush waits: no file stands in for them, and none has just died as a keeper. */
+  #withoutFlush(network: string, { fatalAt, saved }: Search, places: readonly string[]): string[] {
+    const { state } = this.#parts;
+    const now = state.clock.now();
+    for (const [address, at] of fatalAt) if (at <= now - ROUND_MS) fatalAt.delete(address);
+    const counts = saved !== null && now < saved.until;
+    if (counts) this.#agenda.after(network, saved.until - now);
+    return places.filter(
+      (it) =>
+        !fatalAt.has(this.#addressOf(it)) &&
+        !(counts && apart(state, state.localName, it) <= saved.apart),
+    );
   }
 
   /** Those on another machine, which a flush may need beside a holder that it skips, or further away than every copy. */
@@ -315,8 +327,8 @@ export class Recruiter {
   }
 
   #nextOf(
-    { copy, network }: OwnAttachment,
-    { askedAt, hasLostHolder }: Search,
+    network: string,
+    { askedAt, mayBeDeploy }: Search,
     places: readonly string[],
   ): string | undefined {
     const { state } = this.#parts;
@@ -328,8 +340,7 @@ export class Recruiter {
     const able = places.filter(
       (it) => !isDraining(state, it) && !isSpent(it) && !this.#parts.silences.isSilent(it),
     );
-    const isFirst = !hasLostHolder && (keeperOrigin(copy)?.kind ?? 'leave') === 'leave';
-    const ranked = this.#ranked(network, able, isFirst ? this.ages.newcomers(able) : undefined);
+    const ranked = this.#ranked(network, able, mayBeDeploy ? undefined : this.ages.newcomers(able));
     return ranked.find((it) => !askedAt.has(it) || !this.#isDoubted(it)) ?? ranked[0];
   }
 
@@ -373,7 +384,7 @@ export class Recruiter {
     mayRepeat = true,
   ): void {
     const { links, router, state } = this.#parts;
-    const body = encodeKeepRequest({ isLast, ...sizeOf(state, network) });
+    const body = encodeKeepRequest({ isLast, ...liveSizeOf(state, network) });
     router.outboxes.of(network, member).ask('', WRITES_KIND.keep, body, (ack) => {
       const isStaying = ack?.isLeaving === false;
       if (ack !== null || !mayRepeat)
@@ -448,6 +459,16 @@ export class Recruiter {
           isCurrent(state, it) &&
           !keeperWaits.isPassedOver(network, it),
       );
+  }
+
+  #addressOf(member: string): string {
+    const record = this.#parts.state.nodes.get(member);
+    return record === undefined ? '' : formatAddress(record.address);
+  }
+
+  #zoneOf(member: string): string | undefined {
+    const metadata = this.#parts.state.nodes.get(member)?.metadata;
+    return metadata && profileOf(metadata).tags['zone'];
   }
 
   #hasFile(member: string): boolean {

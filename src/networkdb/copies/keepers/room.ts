@@ -1,6 +1,6 @@
 import type { KeepRequest } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { sizeOf } from '../size.ts';
+import { liveSizeOf } from '../size.ts';
 
 /*
  * A large network must not land on a small worker. So the copies that are not the last share a budget, and the largest
@@ -68,9 +68,8 @@ export class Room {
 
   /** Counts a copy that is not the last. @param announced - its cost, if it is still being fetched */
   count(network: string, announced: number): void {
-    const size = sizeOf(this.#state, network);
-    const entries = this.#state.replica.liveLasting(network);
-    const copy = { cost: Math.max(announced, costOf(size)), entries, bytes: size.bytes };
+    const size = liveSizeOf(this.#state, network);
+    const copy = { cost: Math.max(announced, costOf(size)), ...size };
     this.release(network);
     this.#copies.set(network, copy);
     this.#total += copy.cost;

@@ -35,12 +35,12 @@ export function noCopyWait(
   return { text: `${why} has sent it the tables${seeds}`, wayOut };
 }
 
-/** The wait of a member whose copy is known to be old. */
+/** The wait of a member whose copy is known to be old, with `silentSeeds: 'wait'`. */
 export function oldCopyWait(isCalledExisting: boolean): { text: string; wayOut: string } {
   const option = isCalledExisting ? '{ existing: true }' : 'existingNetworks';
   return {
-    text: `it has only the tables file of a member that stopped before others, and ${option} demands a current copy`,
-    wayOut: `start the member that stopped last; if its file is lost, let one member join without ${option}`,
+    text: `it has only the tables file of a member that stopped before others, and ${option} with silentSeeds 'wait' demands a current copy`,
+    wayOut: `start the member that stopped last; if its file is lost, let one member join without one of those options`,
   };
 }
 

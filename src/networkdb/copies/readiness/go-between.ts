@@ -6,7 +6,7 @@ import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import type { Replication } from '../../replication/index.ts';
 import { bystandersOf } from '../hand-over/bystanders.ts';
-import { sizeOf } from '../size.ts';
+import { liveSizeOf } from '../size.ts';
 
 /*
  * A joiner may not reach the keepers of an idle network, although the other members do. It then asks one of those to
@@ -14,7 +14,7 @@ import { sizeOf } from '../size.ts';
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'localName' | 'membership' | 'nodes' | 'random' | 'store'
+  'attachments' | 'clock' | 'localName' | 'membership' | 'nodes' | 'random' | 'replica' | 'store'
 >;
 
 type Parts = Pick<Replication, 'router'> & { readonly state: Context };
@@ -51,7 +51,7 @@ export class GoBetweens {
         !attachments.isHolder(network, it) &&
         !isSuspectedHere(membership, it),
     );
-    const body = encodeKeepRequest({ isLast: false, ...sizeOf(state, network) });
+    const body = encodeKeepRequest({ isLast: false, ...liveSizeOf(state, network) });
     for (const member of sample(random, able, 1))
       router.outboxes.of(network, member).ask('', WRITES_KIND.keep, body, () => undefined);
   }

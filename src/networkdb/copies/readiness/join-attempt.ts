@@ -42,8 +42,8 @@ export interface Join {
   readonly own: OwnAttachment;
   /** Only a wipe replaces it. */
   copy: LocalCopy;
-  /** Whether the call of `joinNetwork()` has said that the network exists. */
-  readonly isCalledExisting: boolean;
+  /** Whether the network exists, if the call of `joinNetwork()` has said that. It wins over `existingNetworks`. */
+  readonly isCalledExisting: boolean | undefined;
   /** See `NetworkStanding.lacksTables`. */
   lacksTables(): boolean;
   /** Decides anew whether the node is ready. */
@@ -190,11 +190,11 @@ export class JoinAttempt {
   }
 
   #obstacleOfSeeds(): Obstacle | null {
-    const { copy, isCalledExisting } = this.#join;
+    const { copy, isCalledExisting = false } = this.#join;
+    const { existingNetworks, silentSeeds } = this.#parts.state.options;
     const silentHolders = this.#silentHolders();
-    const isListed = isExisting(this.#parts.state.options.existingNetworks, this.#own.network);
-    const exists = isCalledExisting || isListed;
-    if (exists && this.#oldness === 'surely')
+    const exists = this.#join.isCalledExisting ?? isExisting(existingNetworks, this.#own.network);
+    if (exists && silentSeeds === 'wait' && this.#oldness === 'surely')
       return { cause: 'seeds', ...oldCopyWait(isCalledExisting) };
     if (!isWhole(this.#own.copy)) {
       const needsCopy = exists && !copy.isSaved;
@@ -302,7 +302,12 @@ export class JoinAttempt {
 
   #patience(): Patience {
     const { dnsCacheMs, silentSeeds } = this.#parts.state.options;
-    return { dnsCacheMs, silentSeeds, hasSavedCopy: this.#join.copy.isSaved };
+    return {
+      dnsCacheMs,
+      silentSeeds,
+      hasSavedCopy: this.#join.copy.isSaved,
+      mayBeOld: this.#oldness !== undefined,
+    };
   }
 
   /** The failed members whose entries this node would overlook if it started the network. */

@@ -56,7 +56,7 @@ export class NetworkStanding {
   #review: Timer | null = null;
 
   /** @param isCalledExisting - whether the call of `joinNetwork()` has said that the network exists */
-  constructor(parts: StandingParts, own: OwnAttachment, isCalledExisting: boolean) {
+  constructor(parts: StandingParts, own: OwnAttachment, isCalledExisting?: boolean) {
     this.#parts = parts;
     this.#own = own;
     this.#join = {

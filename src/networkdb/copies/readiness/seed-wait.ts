@@ -12,6 +12,8 @@ export interface Patience {
   readonly silentSeeds: SilentSeeds | null;
   /** Whether a tables file gave the member a copy. */
   readonly hasSavedCopy: boolean;
+  /** Whether the files that it has met may lack the later writes of another (`old-files.ts`). */
+  readonly mayBeOld?: boolean;
   readonly dnsCacheMs: number;
 }
 
@@ -51,7 +53,10 @@ function limitOf(blocker: BootstrapBlocker, patience: Patience): number {
       return 0;
     case 'silentHost':
     case 'failedLookup':
-      return limitOfSilence(patience, blocker.isMinority);
+      // A first start soon does without a few hosts. But one of those may have the latest file.
+      return patience.mayBeOld === true && blocker.isMinority === true && silentSeeds !== 'wait'
+        ? Math.max(LONG_WAIT_MS, dnsCacheMs)
+        : limitOfSilence(patience, blocker.isMinority);
     case 'silentProcess':
       return blocker.mayHoldTables ? limitOfSilence(patience) : dnsCacheMs;
     case 'outOfReach':

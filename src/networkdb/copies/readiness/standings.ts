@@ -114,7 +114,7 @@ export class Standings {
     return this.#byNetwork.get(network);
   }
 
-  begin(own: OwnAttachment, isExisting: boolean): NetworkStanding {
+  begin(own: OwnAttachment, isExisting?: boolean): NetworkStanding {
     this.#isStarting &&=
       this.#parts.state.clock.now() - this.#readyAt < START_PAUSE_MS || this.isAnyJoining;
     if (this.#isStarting) this.#startNetworks.add(own.network);
