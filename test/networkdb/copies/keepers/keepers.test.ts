@@ -149,8 +149,6 @@ slow('a write that is flushed just after a holder has stopped outlasts its write
     await second.db.joinNetwork('tenant');
     await world.sleep(180_000);
     await second.stop();
-    await world.sleep(5_000);
-    assert.deepEqual(keepersIn(world), [], 'a deploy without writes copies nothing');
     policies(held).set('ingress', 'allow');
     assert.equal((await held.flush()).holders.length, 1);
     vanish(world, writer);

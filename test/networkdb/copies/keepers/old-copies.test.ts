@@ -6,6 +6,7 @@ import type { NetworkDBOptions } from '../../../../src/index.ts';
 import type { SimNode, World } from '../../../../src/simulator/index.ts';
 import { simulate } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
+import { withFleet } from './fleet.ts';
 import { ingressAt, keepersIn, policies, withTenant } from './tenant.ts';
 
 const WITH_FILE = { tables: { file: '/tables' } };
@@ -109,12 +110,24 @@ slow('after a power cut, the files of both holders serve without a warning', asy
   }, FILES);
 });
 
-slow('`existing` does not accept the file of a keeper that stopped before the member', async () => {
+slow('`existing` starts from the file of a keeper that stopped before the member, with a warning', async () => {
+  await withTenant(async (world, [member, keeper, ...others]) => {
+    for (const it of [...others, keeper, member]) await it.stop();
+    const { db } = await world.restart(keeper, { join: false });
+    const warnings: string[] = [];
+    db.on('warning', ({ code }) => warnings.push(code));
+    const network = await db.joinNetwork('tenant', { existing: true, timeoutMs: 200_000 });
+    await world.sleep(10);
+    assert.deepEqual([policies(network).get('ingress'), warnings], ['deny', ['WARN_READY_ALONE']]);
+  }, FILES);
+});
+
+slow("with `silentSeeds: 'wait'` too, it does not accept that file", async () => {
   await withTenant(async (world, [member, keeper, ...others], held) => {
     for (const it of [...others, keeper]) await it.stop();
     policies(held).delete('ingress');
     await member.stop();
-    const { db } = await world.restart(keeper, { join: false });
+    const { db } = await world.restart(keeper, { join: false, config: { silentSeeds: 'wait' } });
     const joined = db.joinNetwork('tenant', { existing: true, timeoutMs: 200_000 });
     await assert.rejects(joined, /start the member that stopped last/);
     await world.restart(member, { join: world.nodes.filter((it) => it.isRunning) });
@@ -164,4 +177,19 @@ for (const forget of [false, true]) {
 
 test('hosts without a file keep a last delete for as long as those with one', async () => {
   assert.deepEqual(await afterLongStop({ tables }, 300_000, true), [[], undefined]);
+});
+
+slow('files that may be old wait two minutes for one host of three that does not answer', async () => {
+  await withFleet(3, async (world, [member, keeper, third], held) => {
+    for (const it of [third, keeper]) await it.stop();
+    policies(held).delete('secret');
+    await held.flush();
+    member.crash();
+    world.partition([[member.address]]);
+    const joined = Promise.all([keeper.start(), third.start()]).then(() => keeper.secret());
+    await world.sleep(100_000);
+    world.heal();
+    await member.start();
+    assert.equal(await joined, undefined);
+  });
 });
