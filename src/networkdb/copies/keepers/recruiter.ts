@@ -475,9 +475,4 @@ export class Recruiter {
     const metadata = this.#parts.state.nodes.get(member)?.metadata;
     return metadata !== undefined && announcesFile(metadata);
   }
-
-  #zoneOf(member: string): string | undefined {
-    const metadata = this.#parts.state.nodes.get(member)?.metadata;
-    return metadata && profileOf(metadata).tags['zone'];
-  }
 }

@@ -112,7 +112,8 @@ export class JoinAttempt {
     this.tables.askAgainAfterHandOver();
     const obstacle = this.#probe();
     const isBlocked = obstacle !== null && !this.waited.hasReached(limitMsOf(obstacle));
-    if (isBlocked && obstacle.cause === 'seeds' && this.#mayBeSaved) this.tables.noteAbsentFile();
+    const awaitsFile = this.#mayBeSaved || this.#oldness !== undefined;
+    if (isBlocked && obstacle.cause === 'seeds' && awaitsFile) this.tables.noteAbsentFile();
     if (isBlocked || this.tables.asksAgainBeforeStart()) {
       if (obstacle?.cause === 'tables' && obstacle.sources) this.#fetch(obstacle.sources);
       return { isReady: false };

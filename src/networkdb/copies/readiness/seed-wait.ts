@@ -54,7 +54,7 @@ function limitOf(blocker: BootstrapBlocker, patience: Patience): number {
     case 'silentHost':
     case 'failedLookup':
       // A first start soon does without a few hosts. But one of those may have the latest file.
-      return patience.mayBeOld === true && blocker.isMinority === true && silentSeeds !== 'wait'
+      return patience.mayBeOld === true && blocker.isMinority && silentSeeds !== 'wait'
         ? Math.max(LONG_WAIT_MS, dnsCacheMs)
         : limitOfSilence(patience, blocker.isMinority);
     case 'silentProcess':

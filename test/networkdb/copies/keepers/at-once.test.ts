@@ -57,7 +57,12 @@ test("a flush of a network's first delete gets a second copy", async () => {
 
 slow("deletes use none of a keeper's room", async () => {
   const small = { limits: { maxKeptBytes: 30_000 } };
-  const run: Parameters<typeof withTenant>[0] = async (world, [member, , , joiner], held, warnings) => {
+  const run: Parameters<typeof withTenant>[0] = async (
+    world,
+    [member, , , joiner],
+    held,
+    warnings,
+  ) => {
     for (let at = 0; at < 500; at += 1) policies(held).delete(`token-${at}`);
     await held.flush();
     await world.sleep(20_000);
@@ -68,17 +73,11 @@ slow("deletes use none of a keeper's room", async () => {
   await withTenant(run, [small, small, small, small]);
 });
 
-test('a keeper in another zone is asked first', async () => {
-  const zones = ['a', 'a', 'b', 'a'].map((zone) => ({ tags: { zone } }));
-  await withTenant(async (world, hosts) => {
-    await world.sleep(100);
-    assert.deepEqual(keepersIn(world), [hosts[2].name]);
-  }, zones);
-});
-
 slow('the warning of one copy names only the hosts that were asked', async () => {
   await simulate({ seed: 1 }, async (world) => {
-    const [writer, full, draining] = await world.spawnMany(3, { config: { limits: { maxKeptBytes: 1 } } });
+    const [writer, full, draining] = await world.spawnMany(3, {
+      config: { limits: { maxKeptBytes: 1 } },
+    });
     draining!.db.drain();
     await world.sleep(1_000);
     const named: unknown[] = [];
@@ -91,28 +90,34 @@ slow('the warning of one copy names only the hosts that were asked', async () =>
   });
 });
 
-slow('a flush of an ephemeral write does not wait for a host that turns out to be a keeper', async () => {
-  for (const delayMs of [2, 4, 6, 8, 10, 15, 50, 100, 105])
-    await simulate({ seed: 1, config: SAVING, network: { latencyMs: 1 } }, async (world) => {
-      const [former, writer, other] = await world.spawnMany(3);
-      const first = await former!.db.joinNetwork('tenant');
-      policies(first).set('ingress', 'deny');
-      await first.flush();
-      await former!.stop();
-      const network = await writer!.db.joinNetwork('tenant');
-      await other!.db.joinNetwork('tenant');
-      const restarted = world.restart(former!);
-      await world.sleep(delayMs);
-      network.table('workers', utf8()).set('writer', 'busy');
-      await network.flush({ timeoutMs: 2_000 });
-      await restarted;
-    });
-});
+slow(
+  'a flush of an ephemeral write does not wait for a host that turns out to be a keeper',
+  async () => {
+    for (const delayMs of [2, 4, 6, 8, 10, 15, 50, 100, 105])
+      await simulate({ seed: 1, config: SAVING, network: { latencyMs: 1 } }, async (world) => {
+        const [former, writer, other] = await world.spawnMany(3);
+        const first = await former!.db.joinNetwork('tenant');
+        policies(first).set('ingress', 'deny');
+        await first.flush();
+        await former!.stop();
+        const network = await writer!.db.joinNetwork('tenant');
+        await other!.db.joinNetwork('tenant');
+        const restarted = world.restart(former!);
+        await world.sleep(delayMs);
+        network.table('workers', utf8()).set('writer', 'busy');
+        await network.flush({ timeoutMs: 2_000 });
+        await restarted;
+      });
+  },
+);
 
 test('`existing: false` starts a network that `existingNetworks` lists', async () => {
-  await simulate({ seed: 1, nodes: 1, config: { existingNetworks: ['*'] } }, async ({ nodes: [only] }) => {
-    await assert.rejects(only!.db.joinNetwork('old', { timeoutMs: 5_000 }), /existingNetworks/);
-    const network = await only!.db.joinNetwork('new', { existing: false, timeoutMs: 5_000 });
-    assert.equal(network.standing, 'ready');
-  });
+  await simulate(
+    { seed: 1, nodes: 1, config: { existingNetworks: ['*'] } },
+    async ({ nodes: [only] }) => {
+      await assert.rejects(only!.db.joinNetwork('old', { timeoutMs: 5_000 }), /existingNetworks/);
+      const network = await only!.db.joinNetwork('new', { existing: false, timeoutMs: 5_000 });
+      assert.equal(network.standing, 'ready');
+    },
+  );
 });

@@ -110,17 +110,23 @@ slow('after a power cut, the files of both holders serve without a warning', asy
   }, FILES);
 });
 
-slow('`existing` starts from the file of a keeper that stopped before the member, with a warning', async () => {
-  await withTenant(async (world, [member, keeper, ...others]) => {
-    for (const it of [...others, keeper, member]) await it.stop();
-    const { db } = await world.restart(keeper, { join: false });
-    const warnings: string[] = [];
-    db.on('warning', ({ code }) => warnings.push(code));
-    const network = await db.joinNetwork('tenant', { existing: true, timeoutMs: 200_000 });
-    await world.sleep(10);
-    assert.deepEqual([policies(network).get('ingress'), warnings], ['deny', ['WARN_READY_ALONE']]);
-  }, FILES);
-});
+slow(
+  '`existing` starts from the file of a keeper that stopped before the member, with a warning',
+  async () => {
+    await withTenant(async (world, [member, keeper, ...others]) => {
+      for (const it of [...others, keeper, member]) await it.stop();
+      const { db } = await world.restart(keeper, { join: false });
+      const warnings: string[] = [];
+      db.on('warning', ({ code }) => warnings.push(code));
+      const network = await db.joinNetwork('tenant', { existing: true, timeoutMs: 200_000 });
+      await world.sleep(10);
+      assert.deepEqual(
+        [policies(network).get('ingress'), warnings],
+        ['deny', ['WARN_READY_ALONE']],
+      );
+    }, FILES);
+  },
+);
 
 slow("with `silentSeeds: 'wait'` too, it does not accept that file", async () => {
   await withTenant(async (world, [member, keeper, ...others], held) => {
@@ -179,17 +185,20 @@ test('hosts without a file keep a last delete for as long as those with one', as
   assert.deepEqual(await afterLongStop({ tables }, 300_000, true), [[], undefined]);
 });
 
-slow('files that may be old wait two minutes for one host of three that does not answer', async () => {
-  await withFleet(3, async (world, [member, keeper, third], held) => {
-    for (const it of [third, keeper]) await it.stop();
-    policies(held).delete('secret');
-    await held.flush();
-    member.crash();
-    world.partition([[member.address]]);
-    const joined = Promise.all([keeper.start(), third.start()]).then(() => keeper.secret());
-    await world.sleep(100_000);
-    world.heal();
-    await member.start();
-    assert.equal(await joined, undefined);
-  });
-});
+slow(
+  'files that may be old wait two minutes for one host of three that does not answer',
+  async () => {
+    await withFleet(3, async (world, [member, keeper, third], held) => {
+      for (const it of [third, keeper]) await it.stop();
+      policies(held).delete('secret');
+      await held.flush();
+      member.crash();
+      world.partition([[member.address]]);
+      const joined = Promise.all([keeper.start(), third.start()]).then(() => keeper.secret());
+      await world.sleep(100_000);
+      world.heal();
+      await member.start();
+      assert.equal(await joined, undefined);
+    });
+  },
+);
