@@ -10,6 +10,8 @@ export interface RecentPacket {
   readonly at: number;
   /** Whether it came on request. It may then be old, so `latestIds` leaves it out. */
   readonly isLate: boolean;
+  /** The packet of its keyspace that `latestIds` names after it. */
+  earlier: RecentPacket | undefined;
   /** The message without its envelope. Empty once the packet is forgotten. */
   body: Uint8Array;
   /** How often members other than its writer have named it to all. */
@@ -35,6 +37,7 @@ export const MAX_RECENT_PACKETS = 2_048;
 export class RecentPackets {
   readonly #state: Uses<'clock' | 'options'>;
   readonly #byId = new Map<number, RecentPacket>();
+  readonly #latest = new Map<Keyspace, RecentPacket>();
   /** Oldest first. */
   readonly #order: RecentPacket[] = [];
   #sweepAt = -Infinity;
@@ -71,10 +74,12 @@ export class RecentPackets {
     const at = this.#state.clock.now();
     if (at >= this.#sweepAt) this.#sweep(at);
     if (this.#order.length === MAX_RECENT_PACKETS) this.#forget(MAX_RECENT_PACKETS / 8);
-    const packet = { id, keyspace, writer, at, isLate, body, namedCount: 0, answerCount: 0 };
+    const earlier = this.#latest.get(keyspace);
+    const packet = { id, keyspace, writer, at, isLate, earlier, body, namedCount: 0, answerCount: 0 };
     this.#byId.set(id, packet);
     this.#order.push(packet);
     if (isLate) this.#lostCount += 1;
+    else this.#latest.set(keyspace, packet);
     return packet;
   }
 
@@ -82,11 +87,9 @@ export class RecentPackets {
   latestIds(keyspace: Keyspace, count: number): number[] {
     const since = this.#state.clock.now() - NAMED_INTERVALS * this.#state.options.gossipIntervalMs;
     const ids: number[] = [];
-    for (let at = this.#order.length - 1; at >= 0 && ids.length < count; at -= 1) {
-      const packet = this.#order[at] as RecentPacket;
-      if (packet.at < since) break;
-      if (packet.keyspace === keyspace && !packet.isLate) ids.push(packet.id);
-    }
+    let packet = this.#latest.get(keyspace);
+    for (; packet?.body.length && packet.at >= since && ids.length < count; packet = packet.earlier)
+      ids.push(packet.id);
     return ids;
   }
 
@@ -103,6 +106,8 @@ export class RecentPackets {
   #forget(count: number): void {
     for (const packet of this.#order.splice(0, count)) {
       this.#byId.delete(packet.id);
+      if (this.#latest.get(packet.keyspace) === packet) this.#latest.delete(packet.keyspace);
+      packet.earlier = undefined;
       packet.body = NO_BYTES;
       if (wasLost(packet)) this.#lostCount -= 1;
     }
