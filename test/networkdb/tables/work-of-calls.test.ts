@@ -5,7 +5,7 @@ import type { KeyRange } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { slow } from '../../support/slow.ts';
-import { countingWork } from '../../support/work.ts';
+import { workOf } from '../../support/work.ts';
 
 test('count() and ownEntries() agree with a scan, whoever wrote most, and beside tombstones', async () => {
   await simulate({ nodes: 2 }, async (world) => {
@@ -54,15 +54,13 @@ slow('count() and ownEntries() do no more work in a table that is ten times as l
         'few own entries': () => assert.equal([...few!.ownEntries()].length, 1),
         'a short range': () => assert.equal([...many!.ownEntries({ prefix: 'k7:' })].length, 1),
       };
-      return countingWork((work) =>
-        Object.entries(calls).map(([name, call]) => {
-          // The first read sorts what it meets.
-          call();
-          work();
-          call();
-          return { name, work: work() };
-        }),
-      );
+      const works = [];
+      for (const [name, call] of Object.entries(calls)) {
+        // The first read sorts what it meets.
+        call();
+        works.push({ name, work: await workOf(call) });
+      }
+      return works;
     });
   const [small, large] = [(await workAmong(300)).value, (await workAmong(3_000)).value];
   for (const [at, { name, work }] of large.entries())

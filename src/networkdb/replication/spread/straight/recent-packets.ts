@@ -75,7 +75,17 @@ export class RecentPackets {
     if (at >= this.#sweepAt) this.#sweep(at);
     if (this.#order.length === MAX_RECENT_PACKETS) this.#forget(MAX_RECENT_PACKETS / 8);
     const earlier = this.#latest.get(keyspace);
-    const packet = { id, keyspace, writer, at, isLate, earlier, body, namedCount: 0, answerCount: 0 };
+    const packet = {
+      id,
+      keyspace,
+      writer,
+      at,
+      isLate,
+      earlier,
+      body,
+      namedCount: 0,
+      answerCount: 0,
+    };
     this.#byId.set(id, packet);
     this.#order.push(packet);
     if (isLate) this.#lostCount += 1;
