@@ -155,7 +155,7 @@ test('converge() is rejected when no spawned node is running', async () => {
 });
 
 slow('convergence starts no calm period while clogged traffic is pending', async () => {
-  await simulate({ seed: 12, nodes: 3, checks: true }, async (world) => {
+  const run = simulate({ seed: 12, nodes: 3, checks: true }, async (world) => {
     const grown = { kind: 'size', life: 'n1', what: 'things', sort: 'held', cap: 9 } as const;
     const grow = (size: number): void => world.checks?.report({ ...grown, atMs: world.now, size });
     world.clog('n1', 'n2', 6_000, 'oneWay');
@@ -169,10 +169,9 @@ slow('convergence starts no calm period while clogged traffic is pending', async
     await world.converge();
     grow(2);
     assert.throws(() => grow(3), /nothing grows while the cluster is idle/);
-  }).catch((error: unknown) => {
-    // A checker's error also fails the simulation.
-    assert.match(String(error), /there were 2 things; .* has 3 things/);
   });
+  // A checker's error also fails the simulation.
+  await assert.rejects(run, /there were 2 things; .* has 3 things/);
 });
 
 test('the bound grows with every interval that it waits for', () => {

@@ -61,14 +61,10 @@ export const LASTING_RULES: readonly Rule[] = [
           const isTimed = (write: Event): boolean => write.n < history.lifeOf(write).wrongSince;
           const winner = writes.find(({ value }) => value === entry.value);
           if (winner === undefined || !writes.every(isTimed)) continue;
-          // Members of 2.0 date their writes in milliseconds, so after a rollback theirs have no place among the others.
-          const isOrdered = (write: Event): boolean =>
-            !isInMicroseconds(entry.time) || keep(TODAY, history.lifeOf(write));
           const later = writes.find(
             (write) =>
               write.atMs > winner.atMs + APART_MS &&
-              history.stayOf(write)?.over === null &&
-              isOrdered(write),
+              history.stayOf(write)?.over === null,
           );
           if (later === undefined) continue;
           yield `${placeText(place)} is '${entry.value}', written ${when(winner)}, although ${later.life} wrote it ${when(later)}`;

@@ -29,8 +29,7 @@ export async function runRollouts({ settings, steps }: Plan, o: RunOptions): Pro
       async live(stage) {
         for (const step of steps)
           if (step.other < HURDLES.length) await new Rollout(stage, step).play(old, fresh);
-          // Members of 2.0 do not get out of these.
-          else if (joins.every((it) => it === joinCluster)) await new DeadEnd(stage, step).play();
+          else await new DeadEnd(stage, step).play();
       },
     },
     o,

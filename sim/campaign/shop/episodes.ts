@@ -62,7 +62,6 @@ export const EPISODES: Readonly<
 
   /** A replica makes a burst of writes, to one key or to many. A moment later another, which has seen none, writes too. */
   async race(shop, { key }, oneOf) {
-    if (!shop.ordersBursts) return;
     for (const lifetime of ['owner', 'network'] as const) {
       const first = oneOf(shop.replicas);
       const second = oneOf(shop.replicas.filter((it) => it !== first));

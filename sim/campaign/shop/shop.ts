@@ -41,11 +41,6 @@ export class Shop {
     world.createDb = program.create;
   }
 
-  /** Members of 2.0 do not promise `order`. */
-  get ordersBursts(): boolean {
-    return this.#program.release === TODAY;
-  }
-
   count(what: string): void {
     this.counts[what] = (this.counts[what] ?? 0) + 1;
   }

@@ -76,9 +76,7 @@ export class Member {
     const { db } = this.node;
     const sizes = db.networks().flatMap((name) => [...this.on(name).tables().values()]);
     const { kept, limits } = db.stats().tables;
-    // A member of the last release is no keeper of a network that has members.
-    const keptCount = this.release === TODAY ? kept.entries : 0;
-    return limits.maxEntries.used - keptCount - sizes.reduce((sum, size) => sum + size, 0);
+    return limits.maxEntries.used - kept.entries - sizes.reduce((sum, size) => sum + size, 0);
   }
 
   /** Keeps `watched` up to date until the process ends. */

@@ -247,24 +247,20 @@ test('addresses are accepted in any common form and stored in canonical form', (
   assert.equal(config.advertiseAddress, '10.1.2.3');
 });
 
-test('the comment of each tuning option names its real default', () => {
-  const source = readFileSync('src/memberlist/config/tuning.ts', 'utf8');
-  // `tcpFirst` is only another name for `tcp`.
-  const documented = [
-    ...source.matchAll(/@defaultValue (.*)\s+\*\/\s+readonly (?!tcpFirst)(\w+)/g),
-  ];
+test('the page of options names the real default of each tuning option', () => {
+  const sections = readFileSync('docs/reference/options.md', 'utf8').split('\n### ');
+  const defaults = new Map(sections.map((it) => [it.split(/\s/, 1)[0], it.split('Default: ')[1]]));
   for (const profile of ['lan', 'wan', 'local'] as const) {
     const { probe, suspicion, awareness, gossip, pushPull, rejoin, dns, limits } =
       resolveMemberlistConfig({ profile });
-    const groups = [probe, suspicion, awareness, gossip, pushPull, rejoin, dns, limits];
-    const real = groups.flatMap((group) =>
-      Object.entries(group).map(([name, value]) => [name, String(value)]),
-    );
-    const written = documented.map(([, text = '', name]) => [
-      name,
-      new RegExp(`${profile} (\\d+)`).exec(text)?.[1] ?? /[^',]+/.exec(text)?.[0],
-    ]);
-    assert.deepEqual(written, real, profile);
+    const groups = { probe, suspicion, awareness, gossip, pushPull, rejoin, dns, limits };
+    for (const [group, options] of Object.entries(groups)) {
+      for (const [name, value] of Object.entries(options)) {
+        const text = defaults.get(`${group}.${name}`) ?? '';
+        const shown = new RegExp(`${profile} (\\d+)`).exec(text)?.[1] ?? /\w+(\.\d+)?/.exec(text)?.[0];
+        assert.equal(shown, String(value), `${group}.${name} in ${profile}`);
+      }
+    }
   }
 });
 

@@ -77,7 +77,7 @@ test('a new broadcast to several members is encrypted once', async () => {
 
 slow('a change reaches a cluster of fifty within a few hops of a millisecond each', async () => {
   const cluster = new MemberCluster();
-  const nodes = await cluster.spawnJoined(50, { ...QUIET, gossip: { intervalMs: 200 } });
+  const nodes = await cluster.spawnJoined(50, { probe: QUIET.probe, gossip: { intervalMs: 200 } });
   cluster.runFor(5000);
   const heard = new Set<string>();
   for (const { member } of nodes) member.on('leave', () => heard.add(member.name));

@@ -196,10 +196,11 @@ test('of many attachments, only those in buckets with different checksums are se
 test('a push/pull includes a network that a peer joined after the previous push/pull', () => {
   const cluster = new FakeCluster();
   const [self, peer] = cluster.startOn('first', ['self', 'peer']) as [FakeNode, FakeNode];
-  assert.equal(told(self).length, 2);
+  const listed = (): string[] => told(self).map(({ network, node }) => `${node} ${network}`).sort();
+  assert.deepEqual(listed(), ['peer first', 'self first']);
   peer.engine.joinNetwork('second');
   cluster.clock.runFor(1_000);
-  assert.equal(told(self).length, 3);
+  assert.deepEqual(listed(), ['peer first', 'peer second', 'self first']);
 });
 
 test('a push/pull that names an unknown node leaves no cached bytes for it', () => {
