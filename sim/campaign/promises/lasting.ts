@@ -62,9 +62,7 @@ export const LASTING_RULES: readonly Rule[] = [
           const winner = writes.find(({ value }) => value === entry.value);
           if (winner === undefined || !writes.every(isTimed)) continue;
           const later = writes.find(
-            (write) =>
-              write.atMs > winner.atMs + APART_MS &&
-              history.stayOf(write)?.over === null,
+            (write) => write.atMs > winner.atMs + APART_MS && history.stayOf(write)?.over === null,
           );
           if (later === undefined) continue;
           yield `${placeText(place)} is '${entry.value}', written ${when(winner)}, although ${later.life} wrote it ${when(later)}`;

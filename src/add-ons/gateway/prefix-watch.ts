@@ -33,8 +33,7 @@ export class PrefixWatch<Listener extends PrefixListener> {
   }
 
   set(prefix: string, listener: Listener): void {
-    const listeners = this.#byLength.get(prefix.length) ?? new Map<string, Listener>();
-    this.#byLength.set(prefix.length, listeners.set(prefix, listener));
+    this.#byLength.getOrInsertComputed(prefix.length, () => new Map()).set(prefix, listener);
   }
 
   delete(prefix: string): void {

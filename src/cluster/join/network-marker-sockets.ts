@@ -76,10 +76,10 @@ export class NetworkMarkerSockets {
    * that read ends, which `ReadinessDelegate.onSeeds()` reports.
    */
   isOn(address: Address, network: string): boolean | null {
-    const found = this.#found.get(address.port) ?? new Map<string, boolean | null>();
+    const found = this.#found.getOrInsertComputed(address.port, () => new Map());
     const known = found.get(network);
     if (known !== undefined) return known;
-    this.#found.set(address.port, found.set(network, null));
+    found.set(network, null);
     this.#openReads += 1;
     this.#isAnyHeld(
       bindingsAt(address).map((binding) => markerOf(binding, network)),

@@ -54,7 +54,7 @@ export class LockQueue {
     wait?: LockWait,
   ): AsyncGenerator<T, void, undefined> {
     const { signal, end } = this.#tasks.begin(outer);
-    const queue = this.#queues.get(name) ?? new Map<() => void, LockWait | undefined>();
+    const queue = this.#queues.getOrInsertComputed(name, () => new Map());
     const { promise: turn, resolve: goOn }: PromiseWithResolvers<void> = Promise.withResolvers();
     const leave = (): void => {
       if (!queue.delete(goOn)) return;
@@ -62,7 +62,7 @@ export class LockQueue {
       if (next === undefined) this.#queues.delete(name);
       else next();
     };
-    this.#queues.set(name, queue.set(goOn, wait));
+    queue.set(goOn, wait);
     addAbortListener(signal, goOn);
     try {
       if (queue.size > 1 && !signal.aborted) {

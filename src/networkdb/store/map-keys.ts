@@ -36,8 +36,7 @@ export class TableMap<Value> {
   }
 
   set({ keyspace, table }: TableLocation, value: Value): void {
-    const tables = this.#keyspaces.get(keyspace) ?? new Map<string, Value>();
-    this.#keyspaces.set(keyspace, tables.set(table, value));
+    this.#keyspaces.getOrInsertComputed(keyspace, () => new Map()).set(table, value);
   }
 
   delete({ keyspace, table }: TableLocation): void {

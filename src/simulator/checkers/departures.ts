@@ -111,11 +111,11 @@ export class Departures {
     const empty = { members: new Map(), nodes: new Map(), attachments: new Map() };
     this.#views.set(life, { start: fact, own: new Map(), farewells: new Map(), ...empty });
     this.#starts.set(name, (this.#starts.get(name) ?? 0) + 1);
-    this.#endpoints.set(name, (this.#endpoints.get(name) ?? new Set<string>()).add(endpoint));
+    this.#endpoints.getOrInsertComputed(name, () => new Set()).add(endpoint);
   }
 
   #recordLeave({ node, time }: FarewellFact): void {
-    this.#farewells.set(node, (this.#farewells.get(node) ?? new Set<number>()).add(time));
+    this.#farewells.getOrInsertComputed(node, () => new Set()).add(time);
   }
 
   #attached(fact: AttachmentFact): void {

@@ -35,8 +35,7 @@ export class LastingChecker implements Checker {
     const newest = new Map<string, Entries>();
     for (const [life, joined] of networks) {
       for (const network of joined) {
-        const all = newest.get(network) ?? new Map<string, LastingFact>();
-        newest.set(network, all);
+        const all = newest.getOrInsertComputed(network, () => new Map());
         for (const [id, fact] of this.#entriesOf(life, network)) {
           const other = all.get(id);
           if (other === undefined || compareVersions(fact, other) > 0) all.set(id, fact);
@@ -68,10 +67,8 @@ export class LastingChecker implements Checker {
   }
 
   #entriesOf(life: string, network: string): Entries {
-    const networks = this.#held.get(life) ?? new Map<string, Entries>();
-    this.#held.set(life, networks);
-    const entries = networks.get(network) ?? new Map<string, LastingFact>();
-    networks.set(network, entries);
+    const networks = this.#held.getOrInsertComputed(life, () => new Map());
+    const entries = networks.getOrInsertComputed(network, () => new Map());
     return entries;
   }
 

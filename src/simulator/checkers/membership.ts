@@ -43,8 +43,7 @@ export class MembershipChecker implements Checker {
     } else if (fact.kind === 'memberForgotten') {
       this.#views.get(fact.life)?.delete(fact.node);
     } else if (fact.kind === 'member') {
-      const view = this.#views.get(fact.life) ?? new Map<string, MemberFact>();
-      this.#views.set(fact.life, view);
+      const view = this.#views.getOrInsertComputed(fact.life, () => new Map());
       const held = view.get(fact.node);
       if (fact.isOwn) this.#checkOwn(fact, held);
       else this.#checkClaim(fact, held);

@@ -37,8 +37,7 @@ export class SizesChecker implements Checker {
   #sized(fact: SizeFact): void {
     const { life, what, size, cap, sort } = fact;
     if (size > cap) this.#fail(fact, `there are never more than ${cap} ${what}`);
-    const sizes = this.#last.get(life) ?? new Map<string, SizeFact>();
-    this.#last.set(life, sizes);
+    const sizes = this.#last.getOrInsertComputed(life, () => new Map());
     const last = sizes.get(what)?.size;
     sizes.set(what, fact);
     if (!this.#isCalm || sort !== 'held') return;

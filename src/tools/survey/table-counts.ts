@@ -65,10 +65,10 @@ export async function countTables(
         names.add(name);
         if (line.members === 0) keepers.add(name);
         if (line.table === null) continue;
-        const copies = tables.get(line.table) ?? new Map<string, Line>();
+        const copies = tables.getOrInsertComputed(line.table, () => new Map());
         // A kept table has a line for each of its writers.
         const entries = line.entries + (copies.get(name)?.entries ?? 0);
-        tables.set(line.table, copies.set(name, { ...line, entries }));
+        copies.set(name, { ...line, entries });
       }
     } catch (error) {
       failures.push(`${name}: ${(error as Error).message}`);

@@ -257,7 +257,8 @@ test('the page of options names the real default of each tuning option', () => {
     for (const [group, options] of Object.entries(groups)) {
       for (const [name, value] of Object.entries(options)) {
         const text = defaults.get(`${group}.${name}`) ?? '';
-        const shown = new RegExp(`${profile} (\\d+)`).exec(text)?.[1] ?? /\w+(\.\d+)?/.exec(text)?.[0];
+        const shown =
+          new RegExp(`${profile} (\\d+)`).exec(text)?.[1] ?? /\w+(\.\d+)?/.exec(text)?.[0];
         assert.equal(shown, String(value), `${group}.${name} in ${profile}`);
       }
     }

@@ -36,7 +36,7 @@ export class NameLists {
 
   /** Call this only for a node that is not listed. */
   add(network: string, node: string): void {
-    this.#names.set(network, (this.#names.get(network) ?? new Set<string>()).add(node));
+    this.#names.getOrInsertComputed(network, () => new Set()).add(node);
     const ordered = this.#ordered.get(network);
     ordered?.splice(placeIn(ordered, node), 0, node);
     this.renew(network);

@@ -44,8 +44,8 @@ export class ReloadLeaks {
   opened(target: WatchTarget, feed: { onEnd: () => void }, signal: AbortSignal | undefined): void {
     if (signal !== undefined || this.#caller === null || this.#hasWarned) return;
     const key = JSON.stringify([target.kind, target.network, target.name, this.#caller.file]);
-    const versions = this.#open.get(key) ?? new Set();
-    this.#open.set(key, versions.add(this.#caller.version));
+    const versions = this.#open.getOrInsertComputed(key, () => new Set());
+    versions.add(this.#caller.version);
     const { onEnd } = feed;
     feed.onEnd = () => {
       onEnd();

@@ -37,9 +37,8 @@ export class WatchIndex<W> {
     if (this.#interests.has(watch)) return;
     this.#interests.set(watch, interest);
     for (const keyspace of interest.keyspaces ?? [null]) {
-      const tables = this.#byKeyspace.get(keyspace) ?? new Map<string | null, Prefixes<W>>();
-      const prefixes = tables.get(interest.table) ?? new Prefixes<W>();
-      this.#byKeyspace.set(keyspace, tables.set(interest.table, prefixes));
+      const tables = this.#byKeyspace.getOrInsertComputed(keyspace, () => new Map());
+      const prefixes = tables.getOrInsertComputed(interest.table, () => new Prefixes<W>());
       prefixes.add(interest.prefix, watch);
     }
   }
@@ -98,9 +97,8 @@ class Prefixes<W> {
   }
 
   add(prefix: string, watch: W): void {
-    const prefixes = this.#byLength.get(prefix.length) ?? new Map<string, Set<W>>();
-    prefixes.set(prefix, (prefixes.get(prefix) ?? new Set<W>()).add(watch));
-    this.#byLength.set(prefix.length, prefixes);
+    const prefixes = this.#byLength.getOrInsertComputed(prefix.length, () => new Map());
+    prefixes.getOrInsertComputed(prefix, () => new Set()).add(watch);
   }
 
   delete(prefix: string, watch: W): void {

@@ -133,7 +133,7 @@ export class SharedRetries<Q extends Question> {
 
   #repeatLater(question: Q): void {
     const { scopeKey } = question;
-    this.#toRepeat.set(scopeKey, (this.#toRepeat.get(scopeKey) ?? new Set<Q>()).add(question));
+    this.#toRepeat.getOrInsertComputed(scopeKey, () => new Set()).add(question);
   }
 
   #poll(): void {

@@ -17,9 +17,9 @@ export class OrderedCompletions {
    * @returns a function to call once when the job ends, with its completion callback
    */
   begin(key: string): (follow: () => void) => void {
-    const jobs = this.#running.get(key) ?? new Set();
+    const jobs = this.#running.getOrInsertComputed(key, () => new Set());
     const job: { follow?: () => void } = {};
-    this.#running.set(key, jobs.add(job));
+    jobs.add(job);
     return (follow) => {
       job.follow = follow;
       for (const first of jobs) {

@@ -196,7 +196,10 @@ test('of many attachments, only those in buckets with different checksums are se
 test('a push/pull includes a network that a peer joined after the previous push/pull', () => {
   const cluster = new FakeCluster();
   const [self, peer] = cluster.startOn('first', ['self', 'peer']) as [FakeNode, FakeNode];
-  const listed = (): string[] => told(self).map(({ network, node }) => `${node} ${network}`).sort();
+  const listed = (): string[] =>
+    told(self)
+      .map(({ network, node }) => `${node} ${network}`)
+      .sort();
   assert.deepEqual(listed(), ['peer first', 'self first']);
   peer.engine.joinNetwork('second');
   cluster.clock.runFor(1_000);

@@ -238,8 +238,7 @@ export class EventList {
     cell.newer = head;
     head.older.newer = cell;
     head.older = cell;
-    const cells = this.#cells.get(event.table) ?? new Map<string, Cell>();
-    if (cells.size === 0) this.#cells.set(event.table, cells);
+    const cells = this.#cells.getOrInsertComputed(event.table, () => new Map());
     cells.set(event.key, cell);
     this.#count(event, 1);
     this.work += 1;
