@@ -1,11 +1,9 @@
-import { isInMicroseconds } from '../../../src/networkdb/store/table-clock.ts';
-import { TODAY } from '../../../testkit/released-program.ts';
 import type { Event } from '../history/events.ts';
 import { LASTING, placeText } from '../history/events.ts';
 import type { History, ProcessLife, Stay } from '../history/history.ts';
 import { during } from '../history/history.ts';
 import type { Rule } from './rule.ts';
-import { keep, when } from './rule.ts';
+import { when } from './rule.ts';
 import type { Version } from './versions.ts';
 import { entryIn, entryText, holds, versionOf, versionText } from './versions.ts';
 

@@ -1,7 +1,6 @@
 import type { World } from '../../../src/simulator/index.ts';
 import { BrokenPromise } from '../run/episodic.ts';
 import type { Program } from '../../../testkit/released-program.ts';
-import { TODAY } from '../../../testkit/released-program.ts';
 import type { Settings } from '../run/settings.ts';
 import { codeOf } from '../service/caller.ts';
 import { Ledger } from './ledger.ts';

@@ -2,7 +2,6 @@ import type { Network, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import type { Release } from '../../../testkit/released-program.ts';
-import { TODAY } from '../../../testkit/released-program.ts';
 
 /** The lasting entries of a network. */
 export type Contents = Map<string, string>;
