@@ -100,7 +100,7 @@ export class ClusterWarnings extends Warnings {
 
   keyReturned(fingerprint: string): void {
     const text = `the revoked key ${fingerprint} was added again, which lets its holders in: remove it, unless you mean to use it again`;
-    this.raise('WARN_KEY_ROTATION', text, { fingerprint });
+    this.raise('WARN_KEY_ROTATION', text, { reason: 'returned', fingerprint });
   }
 
   /**
@@ -123,8 +123,8 @@ export class ClusterWarnings extends Warnings {
     this.throttled('WARN_FOREIGN_TRAFFIC', text, fields, 'lacking here');
   }
 
-  rotationFailed(message: string, fields: GossipError['fields'] = { members: [] }): void {
-    this.throttled('WARN_KEY_ROTATION', message, { ...fields });
+  rotationFailed(reason: 'revoked' | 'removal' | 'majority' | 'failed', message: string, fields: GossipError['fields'] = { members: [] }): void {
+    this.throttled('WARN_KEY_ROTATION', message, { ...fields, reason });
   }
 
   rotationWaits(fingerprint: string, isByFile: boolean, late: () => readonly string[]): void {
@@ -134,7 +134,7 @@ export class ClusterWarnings extends Warnings {
       ? ': if they are yours, update their key files; to go on without them, add the line "now" to this one'
       : ': see with networkdb status why they do not answer';
     const text = `the rotation to key ${fingerprint} is waiting for ${listed(members)}${advice}`;
-    this.raise('WARN_KEY_ROTATION', text, { fingerprint, members });
+    this.raise('WARN_KEY_ROTATION', text, { reason: 'waiting', fingerprint, members });
   }
 
   // Files. A `message` comes from an error or from the file store.

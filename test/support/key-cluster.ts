@@ -79,7 +79,10 @@ export class KeyCluster extends MemberCluster {
       { encryption, logger: { ...silentLogger, info: log, warn: log, error: log } },
       { delegates, ...(files && { files }) },
     );
-    node.member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+    node.member.on('warning', ({ code, fields, message }) => {
+      const reason = code === 'WARN_KEY_ROTATION' ? ` (${String(fields['reason'])})` : '';
+      warnings.push(`${code}${reason} ${message}`);
+    });
     if (seed !== undefined) await this.settle(node.member.join([seed.host]));
     return { ...node, warnings, logged };
   }

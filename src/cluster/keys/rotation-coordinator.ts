@@ -167,7 +167,7 @@ export class RotationCoordinator {
   renew(source: 'request' | 'schedule'): void {
     if (this.#store.isRotating || [...this.#orders].some((it) => it.source === source)) return;
     this.order({ key: this.#store.randomKey(), source, isRevoking: false }, (error) => {
-      if (error !== null) this.#context.warn.rotationFailed(error.message, error.fields);
+      if (error !== null) this.#context.warn.rotationFailed('failed', error.message, error.fields);
     });
   }
 
@@ -374,7 +374,7 @@ export class RotationCoordinator {
     if (now - this.#outnumberedSince < OUTNUMBERED_MS) return;
     const error = noMajority(this.#context, this.#doubters());
     if (this.#store.isRotating && this.#store.keys.state.isByFile)
-      return this.#context.warn.rotationFailed(error.message, error.fields);
+      return this.#context.warn.rotationFailed('majority', error.message, error.fields);
     this.#abort();
     for (const order of this.#orders) if (order.isRevoking) this.#finish(order, error);
   }

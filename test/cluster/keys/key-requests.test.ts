@@ -89,7 +89,7 @@ slow(
     const { member } = await cluster.start([NEW]);
     cluster.canRotate = false;
     await assert.rejects(cluster.settle(member.join([seed.host])), { code: 'ERR_JOIN_FAILED' });
-    assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION n1 cannot take part/), 1);
+    assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION \(failed\) n1 cannot take part/), 1);
     cluster.canRotate = true;
     await cluster.settle(member.join([seed.host]));
     await cluster.close();

@@ -111,7 +111,7 @@ slow(
     cluster.runFor(61_000);
     first.member.keyring.add(keyOf(9).bytes);
     const counts = [seed, first, second].map(({ warnings }) =>
-      countOf(warnings, /is revoked and not used/),
+      countOf(warnings, /\(revoked\) .* is revoked and not used/),
     );
     assert.deepEqual(counts, [0, 1, 0]);
     await cluster.close();
@@ -124,7 +124,7 @@ test('a scheduled rotation waits with a warning between keyring.use and keyring.
   node.member.keyring.use(NEW.bytes);
   cluster.runFor(70_000);
   assert.equal(ringOf(node)[0], NEW.fingerprint);
-  assert.equal(countOf(node.warnings, /^WARN_KEY_ROTATION the scheduled rotation waits/), 1);
+  assert.equal(countOf(node.warnings, /^WARN_KEY_ROTATION \(removal\) the scheduled rotation waits/), 1);
   node.member.keyring.remove(OLD.bytes);
   cluster.runFor(10_000);
   assert.notEqual(ringOf(node)[0], NEW.fingerprint);
@@ -146,7 +146,7 @@ slow(
     cluster.runFor(100);
     assert.deepEqual(ringOf(seed), [OLD.fingerprint]);
     cluster.runFor(4000);
-    assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION n2 cannot take part/), 1);
+    assert.equal(countOf(seed.warnings, /^WARN_KEY_ROTATION \(failed\) n2 cannot take part/), 1);
     await cluster.close();
   },
 );

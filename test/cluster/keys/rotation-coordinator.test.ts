@@ -49,7 +49,7 @@ slow(
     cluster.runFor(25_000);
     assert.deepEqual(a.warnings, []);
     cluster.runFor(65_000);
-    assert.match(a.warnings.join(), /WARN_KEY_ROTATION .* is waiting for n3: see/);
+    assert.match(a.warnings.join(), /WARN_KEY_ROTATION \(waiting\) .* is waiting for n3: see/);
     const stepsTo = (to: string): number => cluster.sent({ kind: 'step', to }).length;
     assert.ok(stepsTo(c.host) < 80, `${stepsTo(c.host)} steps to the late member`);
     assert.ok(stepsTo(b.host) < 35, `${stepsTo(b.host)} steps to the other`);
