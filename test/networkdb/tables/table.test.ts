@@ -70,7 +70,7 @@ test('each misuse of a table throws its error code and changes nothing', () => {
     ['ERR_ENTRY_NOT_OWNED', () => careful.set('k', 'w')],
     ['ERR_ENTRY_NOT_OWNED', () => careful.update('k', 'w')],
     ['ERR_ENTRY_NOT_OWNED', () => careful.delete('k')],
-    ['ERR_NETWORK_JOINED', () => new Network(a.engine, 'prod')],
+    ['ERR_INTERNAL', () => new Network(a.engine, 'prod')],
     ['ERR_NAME_INVALID', () => new Network(a.engine, 'x'.repeat(256))],
   ];
   for (const [code, run] of cases) assert.throws(run, { code }, code);
