@@ -123,7 +123,11 @@ export class ClusterWarnings extends Warnings {
     this.throttled('WARN_FOREIGN_TRAFFIC', text, fields, 'lacking here');
   }
 
-  rotationFailed(reason: 'revoked' | 'removal' | 'majority' | 'failed', message: string, fields: GossipError['fields'] = { members: [] }): void {
+  rotationFailed(
+    reason: 'revoked' | 'removal' | 'majority' | 'failed',
+    message: string,
+    fields: GossipError['fields'] = { members: [] },
+  ): void {
     this.throttled('WARN_KEY_ROTATION', message, { ...fields, reason });
   }
 

@@ -15,7 +15,6 @@ import {
   hostOf,
   KEY,
   OTHER_KEY,
-  reasonOf,
   startHolders,
   startService,
 } from '../../networkdb/copies/readiness/replicas.ts';
@@ -118,24 +117,16 @@ for (const [pauseMs, hasCopy] of [
   );
 }
 
-slow(
-  'a start waits for a moved member of 2.0, until the port is left out',
-  needs(LAST_RELEASE),
-  async () => {
-    const { joinCluster } = await loadRelease(LAST_RELEASE);
-    await simulate({}, async (world) => {
-      const [old] = await startHolders(world, [1]);
-      const { runtime } = world.start('moved', () => undefined, { host: hostOf(1) });
-      const { network } = await joinCluster('prod', { ...KEY, bindAddress: hostOf(1), runtime });
-      assert.ok(network.table('settings', utf8(), { lifetime: 'network' }).has('vat'));
-      await old.db.stop();
-      const added = await startService(world, 2, { seeds: [SEED] });
-      await world.sleep(150_000);
-      assert.match(reasonOf(added), /runs networkdb 2.0.*without a limit.*leave the port out/);
-      added.process.crash();
-      const again = await startService(world, 2, { seeds: [hostOf(1)] });
-      await again.network.ready({ timeoutMs: 5_000 });
-      assert.ok(again.settings.has('vat'));
-    });
-  },
-);
+slow('a start finds a moved member of the last release', needs(LAST_RELEASE), async () => {
+  const { joinCluster } = await loadRelease(LAST_RELEASE);
+  await simulate({}, async (world) => {
+    const [old] = await startHolders(world, [1]);
+    const { runtime } = world.start('moved', () => undefined, { host: hostOf(1) });
+    const { network } = await joinCluster('prod', { ...KEY, bindAddress: hostOf(1), runtime });
+    assert.ok(network.table('settings', utf8(), { lifetime: 'network' }).has('vat'));
+    await old.db.stop();
+    const added = await startService(world, 2, { seeds: [SEED] });
+    await added.network.ready({ timeoutMs: 5_000 });
+    assert.ok(added.settings.has('vat'));
+  });
+});

@@ -124,7 +124,10 @@ test('a scheduled rotation waits with a warning between keyring.use and keyring.
   node.member.keyring.use(NEW.bytes);
   cluster.runFor(70_000);
   assert.equal(ringOf(node)[0], NEW.fingerprint);
-  assert.equal(countOf(node.warnings, /^WARN_KEY_ROTATION \(removal\) the scheduled rotation waits/), 1);
+  assert.equal(
+    countOf(node.warnings, /^WARN_KEY_ROTATION \(removal\) the scheduled rotation waits/),
+    1,
+  );
   node.member.keyring.remove(OLD.bytes);
   cluster.runFor(10_000);
   assert.notEqual(ringOf(node)[0], NEW.fingerprint);

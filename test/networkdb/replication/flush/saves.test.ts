@@ -218,25 +218,24 @@ test('a flush rejects if a process outside the cluster keeps the lock of its fil
   });
 });
 
-slow('a file whose lock a member of 2.0 has counts as none', needs(LAST_RELEASE), async () => {
-  const [old, today] = [await programOf(LAST_RELEASE), await programOf(TODAY)];
-  await simulate({ nodes: 0 }, async (world) => {
-    const files = disk();
-    world.createDb = old.create;
-    const holder = await world.spawn({ files, config: { tables: { file: TABLES } } });
-    await holder.db.joinNetwork('shop');
-    world.createDb = today.create;
-    for (const { network, settings } of (await startAll(world, [files, null])).slice(0, 2)) {
-      settings.set(network.node.name, 'on');
-      const { saved, tookMs } = await network.flush();
-      assert.deepEqual([saved, tookMs < 50], [[], true]);
-      await assert.rejects(network.flush({ durable: true }), {
-        code: 'ERR_FILE',
-        message: /is saved by networkdb 2\.0/,
-      });
-    }
-  });
-});
+slow(
+  'a file whose lock a member of the last release has is saved by that member',
+  needs(LAST_RELEASE),
+  async () => {
+    const [old, today] = [await programOf(LAST_RELEASE), await programOf(TODAY)];
+    await simulate({ nodes: 0 }, async (world) => {
+      const files = disk();
+      world.createDb = old.create;
+      const holder = await world.spawn({ files, config: { tables: { file: TABLES } } });
+      await holder.db.joinNetwork('shop');
+      world.createDb = today.create;
+      for (const { network, settings } of (await startAll(world, [files, null])).slice(0, 2)) {
+        settings.set(network.node.name, 'on');
+        assert.deepEqual((await network.flush({ durable: true })).saved, [holder.name]);
+      }
+    });
+  },
+);
 
 test('a logout waits for a disk but a login does not, and neither fails with it', async () => {
   await simulate({ nodes: 0 }, async (world) => {

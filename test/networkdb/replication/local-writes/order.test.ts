@@ -169,36 +169,23 @@ test('writes from before a member has met anybody keep their place in the order'
   });
 });
 
-slow('an upgrade keeps the order of 2.0, and then orders bursts', needs(LAST_RELEASE), async () => {
-  await withShop([LAST_RELEASE], async (shop) => {
-    const [old, lastOld] = [await shop.start(LAST_RELEASE), await shop.start(LAST_RELEASE)];
-    await shop.assertAllCanWrite();
-    const one = await shop.start();
-    await old.stop();
-    await shop.assertLaterWins(one, lastOld, 1);
-    await shop.assertLaterWins(lastOld, one, 1);
-    const other = await shop.start();
-
-    // A failed member of 2.0 may only be cut off, and still write.
-    shop.world.partition([[lastOld]]);
-    await shop.world.until(() => one.db.network('shop')!.peers().length === 2, {
-      withinMs: 60_000,
+slow(
+  'the later write wins beside the last release, also after a burst',
+  needs(LAST_RELEASE),
+  async () => {
+    await withShop([LAST_RELEASE], async (shop) => {
+      const old = await shop.start(LAST_RELEASE);
+      await shop.assertAllCanWrite();
+      const one = await shop.start();
+      await shop.assertLaterWins(one, old, BURST);
+      await shop.assertLaterWins(old, one, BURST);
+      await shop.assertAllCanWrite();
     });
-    tableOf(one, 'network').set('theme', 'light');
-    await shop.world.sleep(10);
-    tableOf(lastOld, 'network').set('theme', 'dark');
-    shop.world.heal();
-    await shop.world.sleep(90_000);
-    shop.assertAllHave('network', 'theme', 'dark');
-
-    await lastOld.stop();
-    await shop.assertLaterWins(one, other, BURST);
-    await shop.assertAllCanWrite();
-  });
-});
+  },
+);
 
 slow(
-  'a member of 2.0 that is cut off keeps its place while all others are replaced',
+  'a member of the last release that is cut off keeps its place while all others are replaced',
   needs(LAST_RELEASE),
   async () => {
     await withShop([LAST_RELEASE], async (shop) => {
@@ -224,13 +211,15 @@ slow(
 );
 
 slow(
-  'a member of 3.0 that has failed does not keep its successors from ordering bursts',
+  'a member that has failed does not keep a joiner of the last release from ordering bursts',
+  needs(LAST_RELEASE),
   async () => {
-    await withShop([], async (shop) => {
+    await withShop([LAST_RELEASE], async (shop) => {
       const [first, lost] = [await shop.start(), await shop.start()];
       await shop.start();
       shop.world.partition([[lost]]);
       await shop.world.sleep(30_000);
+      shop.world.createDb = (await programOf(LAST_RELEASE)).create;
       const joiner = await shop.world.spawn({ join: [first] });
       await joiner.db.joinNetwork('other');
       const table = joiner.db.network('other')!.table('jobs', utf8());
@@ -264,7 +253,7 @@ for (const meets of ['the cluster', 'each other'])
   );
 
 slow(
-  'members of 2.0 take the writes of one that became ready apart',
+  'members of the last release take the writes of one that became ready apart',
   needs(LAST_RELEASE),
   async () => {
     await withShop([LAST_RELEASE], async (shop) => {
