@@ -1,5 +1,6 @@
-import { byteText, MAX_LOOP_BYTES, NO_BYTES } from './bytes.ts';
+import { MAX_LOOP_BYTES, NO_BYTES } from './bytes.ts';
 import type { KeptBytes } from './kept-bytes.ts';
+import { putKept } from './kept-bytes.ts';
 import { encodeText, requireText } from './text.ts';
 
 /** Bytes that `value` (0 to 2^53 - 1) takes as a varint. */
@@ -146,7 +147,8 @@ export class ByteWriter {
 
   #putText(text: string): this {
     this.reserve(text.length);
-    this.at += byteText.latin1Write.call(this.bytes, text, this.at, text.length);
+    putKept(this.bytes, this.at, text);
+    this.at += text.length;
     return this;
   }
 

@@ -82,16 +82,24 @@ export function textBytes(text: string): number {
 
 /** Lower-case hexadecimal text of the bytes. */
 export function toHex(bytes: Uint8Array): string {
-  return byteText.hexSlice.call(bytes);
+  return bytes.toHex();
 }
 
 /** Decodes lower-case hex or unpadded base64url. Returns null for an invalid digit or an incomplete byte. */
 export function fromDigits(digits: string, encoding: 'hex' | 'base64url'): Uint8Array | null {
-  // Keys must stay out of the pool that `Buffer.from` shares with the process.
-  const bytes = Buffer.alloc(Buffer.byteLength(digits, encoding));
-  bytes.write(digits, encoding);
-  return bytes.toString(encoding) === digits ? copyBytes(bytes) : null;
+  try {
+    const bytes =
+      encoding === 'hex' ? Uint8Array.fromHex(digits) : Uint8Array.fromBase64(digits, URL_SAFE);
+    // The decoders also take upper case, white space, padding and spare bits.
+    return (encoding === 'hex' ? bytes.toHex() : bytes.toBase64(URL_SAFE)) === digits
+      ? bytes
+      : null;
+  } catch {
+    return null;
+  }
 }
+
+const URL_SAFE = { alphabet: 'base64url', omitPadding: true } as const;
 
 /** Reads four bytes, big-endian, as 0 to 2^32 - 1. */
 export function readUint32(bytes: Uint8Array, at: number): number {
@@ -112,15 +120,8 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
   bytes[at + 3] = value;
 }
 
-/** `Buffer` methods that work on any Uint8Array but are missing from its type declarations. */
-interface ByteText {
-  hexSlice(this: Uint8Array): string;
-  latin1Slice(this: Uint8Array, start: number, end: number): string;
-  latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
-  utf8Write(this: Uint8Array, text: string, at: number, length: number): number;
-}
-
-export const byteText = Buffer.prototype as unknown as ByteText;
+/** Node documents that these work on any Uint8Array. */
+export const byteText: Pick<Buffer, 'toString' | 'write'> = Buffer.prototype as Buffer;
 
 /** A byte range that is valid only while its message is being handled. */
 export interface ByteRange {

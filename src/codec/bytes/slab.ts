@@ -25,7 +25,7 @@ export function slabText(text: string): Uint8Array {
   const maxBytes = 3 * text.length;
   if (maxBytes > MAX_TEXT_BYTES) return encoder.encode(text);
   messages.reserve(maxBytes);
-  messages.at += byteText.utf8Write.call(messages.bytes, text, messages.at, maxBytes);
+  messages.at += byteText.write.call(messages.bytes, text, messages.at, maxBytes, 'utf8');
   return messages.finish();
 }
 

@@ -129,7 +129,6 @@ export class ConnectionPool {
     const agent = new (this.#moduleFor(origin).Agent)({ keepAlive: true });
     agent.maxFreeSockets = Infinity;
     const hooks = agent as unknown as AgentHooks;
-    spareCopies(hooks, origin);
     const connect = hooks.createConnection.bind(agent);
     hooks.createConnection = (options, ...rest) => {
       // A server of only HTTP/2 then refuses the handshake. Node's would otherwise answer each request with 403.
@@ -214,20 +213,8 @@ function closeOnStrayBytes(socket: Socket, connection: Connection): void {
   socket.on('data', () => connection.state === 'idle' && socket.destroy());
 }
 
-/** An agent merges the options of each request with its own, in a slow way. It needs only those that say where to connect. */
-function spareCopies(agent: AgentHooks, { host, port, servername }: Origin): void {
-  const add = agent.addRequest?.bind(agent);
-  if (add === undefined) return;
-  const options = { host, port, servername };
-  agent.options = {};
-  agent.addRequest = (request) => add(request, options);
-}
-
 /** The methods that Node's manual offers for overriding. Its types do not say that the sockets are those of TCP. */
 interface AgentHooks {
-  /** These two are not in the manual, and the pool works without them. */
-  addRequest?(request: ClientRequest, options: object): void;
-  options?: object;
   createConnection(options: object, ...rest: unknown[]): Socket;
   getName(): string;
   keepSocketAlive(socket: Socket): boolean;
