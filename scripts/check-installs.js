@@ -18,11 +18,15 @@ const PERMISSION = /^( *)((?:onlyBuiltDependencies|allowBuilds):)\n\1(.+)$/m;
 const WARNING = /^(?!.*Unknown \w+ config).*\bwarn\b.*/im;
 
 /**
- * What a project may have before it adds the package. The drivers' frameworks are only in `peerDependenciesMeta`, which
+ * What a project may have before it adds the package. The optional peers are only in `peerDependenciesMeta`, which
  * is enough for pnpm to link them. In `peerDependencies`, even as optional and with the range `*`, npm would compare
- * their newest releases' own peers with these, and refuse.
+ * their newest releases' own peers with these, and refuse. A range would also refuse a version that the project
+ * only uses for itself.
  */
 const OLD_FRAMEWORKS = [
+  'ws@7',
+  'express-session@1.15',
+  'socket.io-adapter@1',
   'keyv@4',
   'graphql@14',
   '@nestjs/common@9',

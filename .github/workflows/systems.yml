@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ['26.0', '26']
+        node: ['26.9.0', '26']
     steps:
       - uses: actions/checkout@v7
         with:

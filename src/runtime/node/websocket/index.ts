@@ -29,13 +29,15 @@ export interface WebSocketOptions {
   readonly accept: (connection: TextSocket, request: IncomingMessage) => TextSocketHandlers;
 }
 
-/** Returns a function that stops serving but leaves connections open. @throws ConfigError if `ws` is missing */
+/** Returns a function that stops serving but leaves connections open. @throws ConfigError without `ws` 8 or later */
 export async function serveWebSockets(options: WebSocketOptions): Promise<() => void> {
   const { server, path, maxMessageBytes: maxPayload, refusal, accept } = options;
-  const { WebSocketServer } = await import('ws').catch(() => {
-    const rule = 'the package ws, installed beside this one: npm install ws';
+  // Before version 8, `ws` has no export of this name.
+  const WebSocketServer = (await import('ws').catch(() => null))?.WebSocketServer;
+  if (WebSocketServer === undefined) {
+    const rule = 'the package ws 8 or later, installed beside this one: npm install ws@latest';
     throw new ConfigError([{ path: 'ws', value: undefined, rule }]);
-  });
+  }
   const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload });
   const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
     const isOurs = (request.url ?? '').split('?', 1)[0] === path;
