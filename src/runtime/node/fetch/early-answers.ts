@@ -1,45 +1,68 @@
-import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 
-import { realImmediate } from '../timers.ts';
+import { heldChannels } from '../held-channels.ts';
+import { delayWriteErrors } from '../write-errors.ts';
 
 /*
- * A server that refuses an upload answers and closes, which resets the connection. If the next write meets that reset,
- * Node destroys the socket with the answer unread, and `fetch` fails with EPIPE instead of returning the 413. So the
- * socket of a large upload learns of a failed write only after it has had a turn to read. The process has one pool of
- * connections, so this also holds for uploads that are no calls by name.
+ * Lets a large upload get the answer of a server that refuses it. The application's own requests use the same pool of
+ * connections, so a socket is changed only while it carries an upload to the URL of a call by name.
  */
 
-type WriteCallback = (error?: Error | null) => void;
-
 interface Sending {
-  readonly request: { readonly body?: unknown; readonly contentLength?: number | null };
+  readonly request: {
+    readonly origin: string;
+    readonly path: string;
+    readonly body?: unknown;
+    readonly contentLength?: number | null;
+  };
   readonly socket: Socket;
 }
 
 /** A body up to this size leaves in one write with its head, before the server can refuse it. */
 const ONE_WRITE_BYTES = 16_384;
 
-/** The sockets that read before they fail. Null until a request has a body. */
-let patient: WeakSet<Socket> | null = null;
+/** How many calls wait for an answer from each URL. */
+const awaited = new Map<string, number>();
+/** By request. */
+const cleanUps = new WeakMap<object, readonly (() => void)[]>();
 
-/** Call this before a request with a body. */
-export function keepEarlyAnswers(): void {
-  if (patient !== null) return;
-  const sockets = (patient = new WeakSet());
-  subscribe('undici:client:sendHeaders', (message) => {
-    const { request, socket } = message as Sending;
-    const isLarge = request.body && (request.contentLength ?? Infinity) > ONE_WRITE_BYTES;
-    if (!isLarge || sockets.has(socket)) return;
-    sockets.add(socket);
-    const write = socket._write.bind(socket);
-    const writev = socket._writev?.bind(socket);
-    socket._write = (chunk, encoding, done) => write(chunk, encoding, failingLate(done));
-    if (writev !== undefined) socket._writev = (chunks, done) => writev(chunks, failingLate(done));
-  });
+const hold = heldChannels({
+  'undici:client:sendHeaders': sendingBegan,
+  'undici:request:trailers': requestEnded,
+  'undici:request:error': requestEnded,
+});
+
+/** Sends a request that has a body. */
+export async function keepingEarlyAnswer(
+  url: string,
+  send: () => Promise<Response>,
+): Promise<Response> {
+  const target = URL.parse(url);
+  const key = target === null ? url : target.origin + target.pathname + target.search;
+  const release = hold();
+  awaited.set(key, (awaited.get(key) ?? 0) + 1);
+  try {
+    return await send();
+  } finally {
+    const others = (awaited.get(key) ?? 1) - 1;
+    if (others > 0) awaited.set(key, others);
+    else awaited.delete(key);
+    release();
+  }
 }
 
-/** The event loop polls for input between two immediates. */
-function failingLate(done: WriteCallback): WriteCallback {
-  return (error) => (error ? realImmediate(() => realImmediate(() => done(error))) : done());
+function sendingBegan(message: unknown): void {
+  const { request, socket } = message as Sending;
+  const isLarge = request.body && (request.contentLength ?? Infinity) > ONE_WRITE_BYTES;
+  if (!isLarge || !awaited.has(request.origin + request.path)) return;
+  const undo = delayWriteErrors(socket);
+  if (undo === null) return;
+  // The answer's body may arrive after the call has resolved.
+  cleanUps.set(request, [undo, hold()]);
+}
+
+function requestEnded(message: unknown): void {
+  const { request } = message as Sending;
+  for (const cleanUp of cleanUps.get(request) ?? []) cleanUp();
+  cleanUps.delete(request);
 }

@@ -1,6 +1,7 @@
-import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+
+import { heldChannels } from '../held-channels.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -21,16 +22,25 @@ export function failOnReset(answer: IncomingMessage): void {
 }
 
 /** The open connections that this process has accepted, as they are beneath any TLS. */
-let accepted: Set<Socket> | null = null;
+const accepted = new Set<Socket>();
 
-/** Prepares {@link resetConnection}. Node resets only a plain socket, and a TLS socket does not reveal its own. */
-export function trackAccepted(): void {
-  if (accepted !== null) return;
-  const sockets = (accepted = new Set());
-  subscribe('net.server.socket', (message) => {
-    const { socket } = message as { socket: Socket };
-    sockets.add(socket.once('close', () => sockets.delete(socket)));
-  });
+/**
+ * Prepares {@link resetConnection}. Node resets only a plain socket, and a TLS socket does not reveal its own.
+ *
+ * @returns the function that ends the tracking
+ */
+export const trackAccepted: () => () => void = heldChannels(
+  {
+    'net.server.socket': (message) =>
+      accepted.add((message as { socket: Socket }).socket.on('close', forget)),
+  },
+  () => {
+    for (const socket of accepted) forget.call(socket);
+  },
+);
+
+function forget(this: Socket): void {
+  accepted.delete(this.off('close', forget));
 }
 
 /** Resets an accepted TCP connection, with or without TLS. Does nothing to a Unix socket. */
@@ -38,7 +48,7 @@ export function resetConnection(socket: Socket): void {
   if (socket.remotePort === undefined) return;
   const isSame = (other: Socket): boolean => ENDS.every((name) => other[name] === socket[name]);
   try {
-    ('encrypted' in socket ? [...(accepted ?? [])].find(isSame) : socket)?.resetAndDestroy();
+    ('encrypted' in socket ? accepted.values().find(isSame) : socket)?.resetAndDestroy();
   } catch {
     // Another runtime may not be able to.
   }

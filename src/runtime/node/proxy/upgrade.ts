@@ -17,11 +17,13 @@ export function responseToUpgrade(request: IncomingMessage, socket: Duplex): Ser
   socket.on('error', () => undefined);
   const response = new (process.getBuiltinModule('node:http').ServerResponse)(request);
   try {
+    // oxlint-disable-next-line no-restricted-properties -- the only way to let an application answer an upgrade. It is plain JavaScript, in Node's types, and throws if it cannot
     response.assignSocket(request.socket);
   } catch {
     socket.destroy();
     return null;
   }
+  // oxlint-disable-next-line no-restricted-properties -- a plain flag. After `setHeader()`, a `writeHead()` with a list of pairs would throw
   response.shouldKeepAlive = false;
   // The stream of an upgrade with a body only wraps the request's socket.
   request.socket.on('drain', () => response.emit('drain'));

@@ -16,22 +16,42 @@ export class Tracker {
   /** A TLS connection is here twice: as the encrypted socket, and as the one that carries it. */
   readonly sockets: Set<Socket> = new Set();
   readonly sessions: Set<Http2Session> = new Set();
+  readonly #server: NodeJS.EventEmitter;
+  readonly #removals: (() => unknown)[] = [];
 
   constructor(server: Server) {
+    this.#server = server;
     this.state = server.listening ? 'listening' : 'stopped';
-    const addSocket = (socket: Socket): void => addUntilClosed(this.sockets, socket);
-    server.on('connection', addSocket).on('secureConnection', addSocket);
-    server.on('session', (session: Http2Session) => addUntilClosed(this.sessions, session));
-    server.on('listening', () => (this.state = 'listening'));
-    server.on('close', () => (this.state = 'stopped'));
+    for (const event of ['connection', 'secureConnection'])
+      this.on(event, (socket: Socket) => addUntilClosed(this.sockets, socket));
+    this.on('session', (session: Http2Session) => addUntilClosed(this.sessions, session));
+    this.on('listening', () => (this.state = 'listening'));
+    this.on('close', () => (this.state = 'stopped'));
     // Unlike a listener for `error`, this leaves an unhandled error unhandled.
-    (server as NodeJS.EventEmitter).on(errorMonitor, () => {
+    this.on(errorMonitor, () => {
       if (this.state === 'starting') this.state = 'stopped';
     });
   }
+
+  /** Listens to the server until `end()`. */
+  on(
+    event: string | symbol,
+    listener: Parameters<NodeJS.EventEmitter['on']>[1],
+    how: 'on' | 'prependListener' = 'on',
+  ): void {
+    this.#server[how](event, listener);
+    this.#removals.push(() => this.#server.off(event, listener));
+  }
+
+  /** Leaves the server without any listener of ours. */
+  end(): void {
+    this.state = 'stopped';
+    for (const remove of this.#removals.splice(0)) remove();
+    if (trackers.get(this.#server) === this) trackers.delete(this.#server);
+  }
 }
 
-const trackers = new WeakMap<Server, Tracker>();
+const trackers = new WeakMap<object, Tracker>();
 
 /** Returns a server's tracker. The first call starts it. */
 export function trackerOf(server: Server): Tracker {
