@@ -1,31 +1,37 @@
 import type { Keyspace } from '../../../codec/index.ts';
-import type { Waiter } from '../../../runtime/index.ts';
-import { TimeoutError } from '../../../runtime/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isLatest, isWhole } from '../../replica/copy-state.ts';
 import { isLasting, keyspacesOf } from '../../store/keyspaces.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
-import type { BulkSync, Confirmation, Confirmations, Router } from '../../replication/index.ts';
+import type {
+  BulkSync,
+  Confirmation,
+  Confirmations,
+  FinalCopy,
+  Router,
+} from '../../replication/index.ts';
 import { FIRST_ASKED, inTurn } from '../../replication/index.ts';
 import { sayComplete } from './completion.ts';
 import { bystandersOf } from './bystanders.ts';
 import type { Transfer } from './transfer.ts';
 
 /*
- * Before a node leaves, one holder that stays must have all its lasting entries (`lifetime: 'network'`), whoever wrote
- * them. Making sure of that is the hand-over. The other members fetch what they lack from that member. A member that is
- * leaving too does not count: it may have finished its own hand-over already.
+ * Before a node stops, leaves a network or forgets it, one holder that stays must have all its lasting entries
+ * (`lifetime: 'network'`), whoever wrote them. Making sure of that is the hand-over. The other members fetch what they
+ * lack from that member. A member that is leaving too does not count: it may have finished its own hand-over already.
  *
- * If there is no such holder, or all are silent for a second, a bystander is asked to become a keeper.
+ * At a stop, if there is no such holder, or all are silent for a second, a bystander is asked to become a keeper.
  *
  * That member must also have applied this node's deletes whose tombstones are gone (`flush/confirmed-deletes.ts`).
  */
 
 type Context = Uses<
-  'attachments' | 'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'store'
+  'attachments' | 'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'options' | 'store'
 >;
 
-interface Parts {
+/** What a hand-over uses. */
+export interface HandOverParts {
   readonly state: Context;
   readonly confirmations: Confirmations;
   readonly bulkSync: Pick<BulkSync, 'isAnswering'>;
@@ -43,6 +49,29 @@ export interface LastResort {
    * @param onAnswer - called with the member if it has agreed
    */
   askNext(going: readonly string[], onAnswer: (keeper: string | null) => void): void;
+}
+
+/** The occasion of a hand-over. */
+export interface Terms {
+  /** Set at a stop, which has its own time limit. Any other hand-over ends once it has stalled for as long as a sync may take. */
+  readonly atStop?: { readonly transfer: Transfer; readonly lastResort: LastResort };
+  /** Set if this node drops the entries right away. */
+  readonly final?: FinalCopy;
+  /** Whether a holder may take the entries now. By default, all may. */
+  readonly isHeir?: (holder: string) => boolean;
+  /** Whether to go on while none is left to ask. */
+  readonly goesOn?: () => boolean;
+}
+
+/** A hand-over, which also ends if no holder is left to ask, or if this node changes its role on the network. */
+export interface HandOver {
+  readonly ended: Promise<void>;
+  /** Whether a holder that stays has the entries. */
+  readonly isHeld: boolean;
+  /** The holders that may still take them. */
+  candidates(): string[];
+  start(): void;
+  stop(): void;
 }
 
 /** Holders that send nothing for this long may be frozen, and would take the last writes with them. */
@@ -68,27 +97,22 @@ export function hasJoiner(state: Context, network: string): boolean {
   );
 }
 
-/**
- * Waits until a holder that stays has the lasting entries of a network. The wait also ends if no such holder is left and
- * nobody becomes a keeper, or if this node leaves the network meanwhile.
- *
- * @param createWaiter - sets the time limit
- * @returns whether a holder has them, and otherwise those that have not answered
- * @throws TimeoutError `ERR_TIMEOUT`; the signal's reason
- */
-export async function handOver(
-  { bulkSync, confirmations, router: { outboxes }, state }: Parts,
-  transfer: Transfer,
-  lastResort: LastResort,
-  createWaiter: (what: string, onEnd: () => void) => Waiter<undefined>,
-): Promise<{ readonly isHeld: boolean; readonly silent: readonly string[] }> {
-  const { attachments, clock, life, localName, store } = state;
-  const [network, startedAt] = [transfer.network, clock.now()];
+/** Prepares the hand-over of a network's lasting entries. */
+export function handOver(
+  { bulkSync, confirmations, router: { outboxes }, state }: HandOverParts,
+  network: string,
+  { atStop, final, goesOn, isHeir }: Terms,
+): HandOver {
+  const { attachments, clock, life, localName, options, store } = state;
+  const { lastResort, transfer } = atStop ?? {};
+  const [startedAt, copyAtStart] = [clock.now(), attachments.copyOf(network)];
+  const { promise: ended, resolve } = Promise.withResolvers<void>();
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const candidates = (): string[] => {
     const staying = otherHolders(state, network).filter(
       (name) =>
         confirmations.canConfirm(name) &&
+        isHeir?.(name) !== false &&
         !confirmation.hasExpiredAt(name) &&
         confirmation.outcomes.get(name) !== 'leaving',
     );
@@ -96,7 +120,7 @@ export async function handOver(
   };
   const isHeld = (): boolean => candidates().some((name) => confirmation.outcomes.has(name));
   const needsDetour = (): boolean =>
-    !transfer.isStreaming &&
+    transfer?.isStreaming === false &&
     candidates().every((it) => !attachments.isReady(network, it) && !outboxes.links.isUsable(it)) &&
     bystandersOf(state, network).some((it) => outboxes.links.isUsable(it));
   const asked = new Set<string>();
@@ -115,7 +139,7 @@ export async function handOver(
         outboxes.find(network, name)?.isPassedOver !== true,
     );
     // A member without an open link is polled in each round. If our own queue is why links do not open, polls add to it.
-    const polledCount = transfer.isStreaming ? 0 : FIRST_ASKED;
+    const polledCount = transfer?.isStreaming === true ? 0 : FIRST_ASKED;
     const due = free
       .slice(0, FIRST_ASKED + (clock.now() - startedAt) / WIDEN_MS)
       .filter((name, at) => at < polledCount || !asked.has(name) || outboxes.links.isOpen(name));
@@ -125,20 +149,24 @@ export async function handOver(
   let wasHeld = false;
   let isOver = false;
   const finish = (): void => {
-    isOver = true;
-    const copy = attachments.copyOf(network);
+    const copy = final === undefined ? attachments.copyOf(network) : copyAtStart;
     const told = (isWhole(copy) ? candidates() : [])
       .filter((it) => confirmation.outcomes.has(it))
       .map((it) => sayComplete(state, outboxes.of(network, it), !isLatest(copy)));
     wasHeld = isHeld();
+    halt();
+    void Promise.all(told).then(() => resolve());
+  };
+  const halt = (): void => {
+    isOver = true;
+    timer?.cancel();
     confirmation.stop();
-    void Promise.all(told).then(() => waiter.resolve(undefined));
   };
   const recruit = (): void => {
     const going = otherHolders(state, network).filter(
       (it) => attachments.isKeeper(network, it) && confirmation.outcomes.get(it) === 'leaving',
     );
-    lastResort.askNext(going, (keeper) => {
+    lastResort?.askNext(going, (keeper) => {
       if (isOver) return;
       if (keeper === null && candidates().length > 0 && !needsDetour() && isSilent()) recruit();
       // Begin anew, so that the keeper is asked at once, even if it has said before that it is going.
@@ -152,43 +180,75 @@ export async function handOver(
   const task = {
     network,
     scope: 'lasting' as const,
+    final,
     members,
     onProgress: (): void => {
       if (keyspaces.length === 0 || isHeld()) return finish();
-      if ((candidates().length > 0 && !needsDetour()) || transfer.awaitsMember) return;
-      if (!lastResort.isAsking) recruit();
-      if (!lastResort.isAsking) finish();
+      if (
+        (candidates().length > 0 && !needsDetour()) ||
+        transfer?.awaitsMember === true ||
+        goesOn?.() === true
+      )
+        return;
+      if (lastResort?.isAsking !== true) recruit();
+      if (lastResort?.isAsking !== true) finish();
     },
     onLeft: finish,
   };
   const isSilent = (): boolean => {
     const since = clock.now() - SILENT_MS;
-    if (transfer.isStreaming || outboxes.movedAt(network, startedAt) > since) return false;
+    if (transfer?.isStreaming === true || outboxes.movedAt(network, startedAt) > since)
+      return false;
     return candidates().every((it) => outboxes.links.heardAt(it) <= since);
   };
-  const checkSilence = (): void => {
-    if (isOver) return;
-    if (candidates().length > 0 ? isSilent() : lastResort.isAsking && !transfer.isStreaming)
+  let movedAt = startedAt;
+  const check = (): void => {
+    movedAt = Math.max(movedAt, outboxes.movedAt(network, startedAt));
+    if (atStop === undefined) {
+      if (clock.now() - movedAt >= options.bulkSyncTimeoutMs) finish();
+    } else if (
+      candidates().length > 0
+        ? isSilent()
+        : atStop.lastResort.isAsking && !atStop.transfer.isStreaming
+    )
       recruit();
-    timer = life.after(WIDEN_MS, checkSilence);
+    if (!isOver) timer = life.after(WIDEN_MS, check);
   };
   let confirmation: Confirmation = confirmations.create(task);
-  let timer = life.after(WIDEN_MS, checkSilence);
-  const what = `another member to hold the lasting entries of network ${network}`;
-  const waiter = createWaiter(what, () => {
-    isOver = true;
-    timer.cancel();
-    confirmation.stop();
-  });
-  if (waiter.isOpen) confirmation.start();
-  await waiter.promise.catch((error: unknown) => {
-    // The program knows nothing of keepers, so a wait that only they cause ends in a warning.
-    const isOfMembers =
-      attachments.joined(network) !== undefined &&
-      candidates().some((it) => attachments.isMember(network, it));
-    if ((!wasHeld && isOfMembers) || !(error instanceof TimeoutError)) throw error;
-  });
-  return { isHeld: wasHeld, silent: candidates() };
+  let timer: Timer | null = null;
+  return {
+    ended,
+    get isHeld() {
+      return wasHeld;
+    },
+    candidates,
+    start: () => {
+      timer = life.after(WIDEN_MS, check);
+      confirmation.start();
+    },
+    stop: () => {
+      halt();
+      resolve();
+    },
+  };
+}
+
+/**
+ * Hands the entries of a member that has become a keeper to the others, because it may end before a repair would. A
+ * joining member fetches them itself. If none is ready, and one has not begun to after a second, it may be unable to dial.
+ */
+export function handOverAfterLeave(parts: HandOverParts, network: string): void {
+  const { attachments, clock } = parts.state;
+  const fetchesUntil = clock.now() + SILENT_MS;
+  const others = (): readonly string[] => otherHolders(parts.state, network);
+  const isReady = (holder: string): boolean => attachments.isReady(network, holder);
+  const isJoiner = (holder: string): boolean =>
+    attachments.isMember(network, holder) && !isReady(holder);
+  handOver(parts, network, {
+    isHeir: (it) =>
+      isReady(it) || (isJoiner(it) && clock.now() >= fetchesUntil && !others().some(isReady)),
+    goesOn: () => others().some(isJoiner),
+  }).start();
 }
 
 /**

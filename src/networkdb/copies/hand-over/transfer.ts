@@ -14,7 +14,7 @@ interface Parts {
 /** A fast uplink has fed all members by then. */
 const CHECK_MS = 1_000;
 /** Less than this is not worth a choice of heir. */
-export const BACKLOG_BYTES = 16_384;
+const BACKLOG_BYTES = 16_384;
 
 /** Follows the lasting entries of one network out of a node that is leaving its cluster. */
 export class Transfer {

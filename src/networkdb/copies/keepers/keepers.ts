@@ -17,8 +17,8 @@ import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isNameHeld } from '../../replica/peers/membership.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { KeeperHooks, Need, Replication } from '../../replication/index.ts';
-import { passOnLastWrites } from '../hand-over/passing-on.ts';
-import { reportLoss } from '../hand-over/hand-over.ts';
+import { Forgets } from '../hand-over/forgets.ts';
+import { handOverAfterLeave, lastingNetworks, reportLoss } from '../hand-over/hand-over.ts';
 import { isLasting, networkOf } from '../../store/keyspaces.ts';
 import { otherSide } from '../readiness/kept-copies.ts';
 import type { Standings } from '../readiness/standings.ts';
@@ -28,9 +28,8 @@ import { Freshness } from './freshness.ts';
 import { Recruiter } from './recruiter.ts';
 import type { RoleParts } from './roles.ts';
 import { announce, beginKeeping, detach, dropCopy, leave } from './roles.ts';
-import { sizeOf } from '../size.ts';
 import { costOf, Room } from './room.ts';
-import { Surplus } from './surplus.ts';
+import { savesForOthers, Surplus } from './surplus.ts';
 import {
   deleteUpTo,
   hasEntryUpTo,
@@ -42,6 +41,9 @@ import {
 } from './wipes.ts';
 import { dateOfTime } from '../../store/table-clock.ts';
 import { isValidName } from '../../store/names.ts';
+import { sizeOf } from '../lasting.ts';
+import { finishForget, handOverHeld } from './at-stop.ts';
+import type { StopWaiters } from './at-stop.ts';
 import { OtherCopies } from './other-copies.ts';
 import { OtherFiles } from './other-files.ts';
 
@@ -98,6 +100,7 @@ interface Emptied {
 /** This node's part in keeping two copies of each network. */
 export class Keepers implements KeeperHooks {
   readonly recruiter: Recruiter;
+  readonly forgets: Forgets;
   readonly otherCopies: OtherCopies;
   readonly otherFiles: OtherFiles;
   readonly #parts: Parts;
@@ -124,6 +127,7 @@ export class Keepers implements KeeperHooks {
       () => this.#afterReviews(),
     );
     this.recruiter = new Recruiter(parts, this.#agenda);
+    this.forgets = new Forgets(parts, (network) => parts.standings.of(network)?.heardOfHandOver());
     this.otherCopies = new OtherCopies(parts);
     this.otherFiles = new OtherFiles(state);
     this.#freshness = new Freshness(parts, this.#agenda);
@@ -162,7 +166,8 @@ export class Keepers implements KeeperHooks {
     const { network } = own;
     this.#undoWipe(own);
     if (forget && !this.#keepsDeletes(own)) return this.#forget(own);
-    if (sizeOf(state, network).entries === 0) return void leave(this.#parts, own, false);
+    if (sizeOf(state, network).entries === 0)
+      return leave(this.#parts, own, state.options.file !== null);
     const noteCopies = this.otherCopies.beforeLeave(network);
     const mark = state.replica.savedCopyOf(network);
     const copy = nextCopy(own.copy, { name: 'keep', mark, at: state.clock.now() });
@@ -170,7 +175,10 @@ export class Keepers implements KeeperHooks {
     const keeper = this.#begin(network, copy);
     noteCopies(keeper);
     // A stop that follows at once hands the entries over by itself.
-    state.life.after(0, () => keeper.isLeaving || passOnLastWrites(this.#parts, keeper));
+    state.life.after(
+      0,
+      () => keeper.isLeaving || state.life.hasLeft || handOverAfterLeave(this.#parts, network),
+    );
   }
 
   asked(network: string, by: string, request: KeepRequest): boolean {
@@ -235,11 +243,13 @@ export class Keepers implements KeeperHooks {
   }
 
   stoppedWithFile(member: string): void {
+    for (const it of this.forgets.all()) it.keptBy(member, undefined);
     this.otherCopies.stoppedWithFile(member);
   }
 
   heardOfLeave(event: NetworkEvent): void {
     const { forgets, network } = event;
+    this.forgets.heardOfLeave(event);
     this.otherCopies.heardOfLeave(event);
     const { attachments } = this.#parts.state;
     if (forgets !== true || attachments.memberCount(network) > 0) return;
@@ -278,6 +288,7 @@ export class Keepers implements KeeperHooks {
     const { attachments, life, localName, nodes } = this.#parts.state;
     const own = attachments.held(network);
     this.otherFiles.othersChanged();
+    this.forgets.changed(network);
     if (own === undefined) {
       if (this.#spare.has(network)) this.#agenda.soon(network);
       return;
@@ -365,10 +376,21 @@ export class Keepers implements KeeperHooks {
       for (const network of this.#dormant()) this.#agenda.soon(network);
   }
 
+  /** Hands over all that this node has, because it is stopping. @returns for each network, whether a running member has it */
+  handOverAll(waiters: StopWaiters): Promise<boolean>[] {
+    const parts = this.#parts;
+    const forgotten = this.forgets.all().map((it) => finishForget(parts, it, waiters));
+    return [
+      ...lastingNetworks(parts.state).map((it) => handOverHeld(parts, this, it, waiters)),
+      ...forgotten,
+    ];
+  }
+
   /** Warns of the copies that end with this node, if it closes without a leave. */
   close(): void {
     const { links, state } = this.#parts;
     const { attachments, life } = state;
+    for (const it of this.forgets.all()) it.close();
     for (const network of life.hasLeft ? [] : attachments.keptNetworks) {
       if (this.otherCopies.isSaved(attachments.own(network) as OwnAttachment)) continue;
       const others = otherHolders(state, network).filter((it) => isCurrent(state, it));
@@ -466,15 +488,31 @@ export class Keepers implements KeeperHooks {
 
   #forget(own: OwnAttachment): void {
     const { state } = this.#parts;
+    const { failureReports } = state.replica;
     const { network } = own;
     const members = stayingMembers(state, network);
     const isAble = mayWipe(state, own);
     const wipes = isAble && members.length === 0;
-    if (leave(this.#parts, own, true, wipes)) this.#keepSpare(network);
+    const isLeftOpen = !isAble && members.length === 0;
+    const heirs = isLeftOpen
+      ? otherHolders(state, network).filter((it) => isCurrent(state, it))
+      : members;
+    const isMissed = failureReports.hasEverHeld(network);
+    if (isLeftOpen && (heirs.length > 0 || isMissed))
+      state.warn.notWiped(network, failureReports.names(network));
+    own.forgets = sizeOf(state, network).entries > 0;
+    // The entries still stay for the processes that share the file, and deletes for a failed holder.
+    const isSpare =
+      own.forgets &&
+      (savesForOthers(state, network) || (isMissed && state.replica.liveLasting(network) === 0));
+    if (own.forgets) this.forgets.begin(network, heirs, isSpare);
+    own.isHandingOver = this.forgets.isAwaited(network);
+    leave(this.#parts, own, isSpare, wipes && own.forgets);
+    if (isSpare) this.#keepSpare(network);
     // An empty copy tells joiners not to wait for a silent keeper, and that one of the wipe, however late it returns.
-    else if (wipes && own.forgets === true && state.replica.failureReports.hasEverHeld(network))
+    else if (wipes && own.forgets && isMissed)
       this.#begin(network, { name: 'live', since: state.clock.now(), origin: { kind: 'leave' } });
-    if (!isAble || members.length === 0 || own.forgets !== true) return;
+    if (!isAble || members.length === 0 || !own.forgets) return;
     this.#forgotBeside.set(network, members);
     state.life.after(
       TOGETHER_MS,

@@ -5,8 +5,8 @@ import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import { isCurrent } from '../../replica/peers/kinds.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import type { Replication } from '../../replication/index.ts';
-import { isInformed } from '../hand-over/departure.ts';
-import { lastingChecksum, lastingGroups } from '../hand-over/final-copy.ts';
+import { isInformed } from '../hand-over/informed.ts';
+import { lastingChecksum, lastingGroups } from '../lasting.ts';
 
 /*
  * A keeper that stops warns if no other holder confirms its entries. That would be a false alarm if they are in the

@@ -3,8 +3,8 @@ import { isReady, keeperOrigin } from '../../replica/copy-state.ts';
 import { OTHER_NETWORKS } from '../../replica/file-marks.ts';
 import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
+import { sizeOf } from '../lasting.ts';
 import { outnumberingHolders } from '../readiness/kept-copies.ts';
-import { sizeOf } from '../size.ts';
 
 type Context = Uses<
   'attachments' | 'life' | 'localName' | 'membership' | 'nodes' | 'options' | 'replica' | 'store'

@@ -14,9 +14,9 @@ import type { LastResort } from '../hand-over/hand-over.ts';
 import type { Need, Replication } from '../../replication/index.ts';
 import { bystandersOf } from '../hand-over/bystanders.ts';
 import { stuckMs } from '../../replication/index.ts';
+import { liveSizeOf, sizeOf } from '../lasting.ts';
 import type { Agenda } from './agenda.ts';
 import { Ages } from './ages.ts';
-import { liveSizeOf, sizeOf } from '../size.ts';
 import { costOf } from './room.ts';
 import { hasRecentDeletes } from './wipes.ts';
 

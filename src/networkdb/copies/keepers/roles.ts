@@ -3,11 +3,8 @@ import type { CopyState } from '../../replica/copy-state.ts';
 import { keeperOrigin } from '../../replica/copy-state.ts';
 import type { OwnAttachment } from '../../replica/peers/attachments.ts';
 import type { Replication } from '../../replication/index.ts';
-import { lastingChecksum } from '../hand-over/final-copy.ts';
-import { keyspacesFor } from '../../store/keyspaces.ts';
-import type { Departures } from '../hand-over/departures.ts';
+import { lastingChecksum } from '../lasting.ts';
 import type { Holdings } from '../readiness/holdings.ts';
-import { savesForOthers } from './surplus.ts';
 import { noteWipe } from './wipes.ts';
 
 /*
@@ -16,7 +13,6 @@ import { noteWipe } from './wipes.ts';
  */
 
 export type RoleParts = Pick<Replication, 'clusterGossip' | 'confirmations' | 'state'> & {
-  readonly departures: Departures;
   readonly holdings: Pick<Holdings, 'atJoin'>;
 };
 
@@ -84,35 +80,22 @@ export function dropCopy(parts: RoleParts, own: OwnAttachment): void {
 /**
  * Leaves a network without becoming an ordinary keeper: with `forget`, or without lasting entries.
  *
- * @param wipes - whether this is the last member's `forget`
- * @returns whether lasting entries stay hidden here
+ * @param keepsLasting - whether the lasting entries, or the version vectors of a file, stay hidden here
  */
 export function leave(
   parts: RoleParts,
   own: OwnAttachment,
-  forget: boolean,
+  keepsLasting: boolean,
   wipes = false,
-): boolean {
-  const { clusterGossip, departures, state } = parts;
-  const { membership, options, replica, store } = state;
+): void {
+  const { clusterGossip, state } = parts;
   const { network } = own;
-  const hasEntries = store.sizeOf(keyspacesFor(network, 'network')) > 0;
-  const isSaved = options.file !== null && !forget;
+  const isSaved = keepsLasting && own.forgets !== true;
   const keptChecksum = isSaved ? lastingChecksum(state, network) : undefined;
-  membership.readiness.leaveNetwork(network);
-  // Even after `forget`, the entries stay for the processes that share the file, and deletes for a failed holder.
-  const isSpare =
-    forget &&
-    hasEntries &&
-    (savesForOthers(state, network) ||
-      (replica.liveLasting(network) === 0 && replica.failureReports.hasEverHeld(network)));
-  if (hasEntries) departures.sendLastWrites(network, isSpare);
-  own.forgets = forget && hasEntries;
+  state.membership.readiness.leaveNetwork(network);
   own.holdsLasting = false;
   own.file = undefined;
-  own.isHandingOver = departures.isHandingOver(network);
-  detach(parts, own, isSpare || isSaved);
-  if (wipes && hasEntries) noteWipe(state, own, own.endedUpTo as number);
+  detach(parts, own, keepsLasting);
+  if (wipes) noteWipe(state, own, own.endedUpTo as number);
   clusterGossip.announceNetwork('leave', network, own.time, { keptChecksum });
-  return isSpare;
 }

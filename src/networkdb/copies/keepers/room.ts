@@ -1,6 +1,6 @@
 import type { KeepRequest } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { liveSizeOf } from '../size.ts';
+import { liveSizeOf } from '../lasting.ts';
 
 /*
  * A large network must not land on a small worker. So the copies that are not the last share a budget, and the largest

@@ -10,6 +10,7 @@ import { LAST_POSITION } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
 import { dateOfTime, isInMicroseconds, timeOf } from '../../store/table-clock.ts';
+import { lastingGroups } from '../lasting.ts';
 
 /*
  * The last member's leave with `forget` is a wipe. Keepers and tables files would bring the network back, so that leave
@@ -68,7 +69,7 @@ export function isWiped(state: Context, network: string): boolean {
     owner !== localName &&
     attachments.isMember(network, owner) &&
     time > (attachments.peer(owner, network)?.endedUpTo ?? Infinity);
-  return groupsOf(state, network).every((group) => {
+  return lastingGroups(state, network).every((group) => {
     const newer = firstAfter(group, upTo);
     return newer === undefined || isWithWriter(newer);
   });
@@ -76,7 +77,7 @@ export function isWiped(state: Context, network: string): boolean {
 
 /** Whether this node has a lasting entry that is as old as a wipe. */
 export function hasEntryUpTo(state: Uses<'store'>, network: string, upTo: number): boolean {
-  return groupsOf(state, network).some(
+  return lastingGroups(state, network).some(
     ({ entries: [oldest] }) => oldest !== undefined && isUpTo(oldest, upTo),
   );
 }
@@ -114,7 +115,7 @@ export function hasRecentDeletes(
   network: string,
 ): boolean {
   const since = timeOf(startOfClocks(state.clock) - deletesKeptMs(state.options));
-  return groupsOf(state, network).some((it) => firstAfter(it, since) !== undefined);
+  return lastingGroups(state, network).some((it) => firstAfter(it, since) !== undefined);
 }
 
 /** A later entry from a file of 2.0 may count milliseconds, and so have a smaller time. */
@@ -128,8 +129,4 @@ function firstAfter({ entries }: OwnerGroup, time: number): StoredEntry | undefi
   };
   const first = after(dateOfTime(time));
   return first !== undefined && isInMicroseconds(first.time) ? after(time) : first;
-}
-
-function groupsOf({ store }: Uses<'store'>, network: string): OwnerGroup[] {
-  return keyspacesFor(network, 'network').flatMap((it) => store.groupsOf(it));
 }

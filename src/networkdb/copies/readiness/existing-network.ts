@@ -1,6 +1,6 @@
 import { equalBytes } from '../../../codec/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { lastingChecksum } from '../hand-over/final-copy.ts';
+import { lastingChecksum } from '../lasting.ts';
 
 /*
  * Behind a firewall that refuses its connections, a new member sees the same as at a first start, however long it waits.

@@ -6,7 +6,7 @@ import { isCurrent } from '../../replica/peers/kinds.ts';
 import { isSuspectedHere } from '../../replica/peers/membership.ts';
 import type { Replication } from '../../replication/index.ts';
 import { bystandersOf } from '../hand-over/bystanders.ts';
-import { liveSizeOf } from '../size.ts';
+import { liveSizeOf } from '../lasting.ts';
 
 /*
  * A joiner may not reach the keepers of an idle network, although the other members do. It then asks one of those to

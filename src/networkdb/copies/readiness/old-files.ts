@@ -5,9 +5,8 @@ import type { Attachment, OwnAttachment } from '../../replica/peers/attachments.
 import { APART, apart } from '../../replica/peers/machines.ts';
 import { otherHolders } from '../../replica/peers/sharing.ts';
 import { startOfClocks } from '../../store/clocks.ts';
-import type { OwnerGroup } from '../../store/entry.ts';
-import { keyspacesFor } from '../../store/keyspaces.ts';
 import { dateOfTime } from '../../store/table-clock.ts';
+import { lastingGroups } from '../lasting.ts';
 
 /*
  * A network must not start silently from tables files that may lack another file's later writes. Each holder says in
@@ -35,7 +34,7 @@ export const OLD_FILE: Readonly<Record<Oldness, string>> = {
 
 /** The date of this node's oldest lasting entry of a network, or now. */
 export function oldestDate(state: Uses<'clock' | 'store'>, network: string): number {
-  return groupsOf(state, network).reduce(
+  return lastingGroups(state, network).reduce(
     (date, { entries: [oldest] }) => Math.min(date, dateOfTime(oldest?.time ?? Infinity)),
     startOfClocks(state.clock),
   );
@@ -44,15 +43,11 @@ export function oldestDate(state: Uses<'clock' | 'store'>, network: string): num
 /** Whether this node has a live lasting entry from before a date. */
 export function hasEntryBefore(state: Uses<'store'>, network: string, date?: number): boolean {
   if (date === undefined) return false;
-  return groupsOf(state, network).some(({ entries }) => {
+  return lastingGroups(state, network).some(({ entries }) => {
     for (const { isLive, time } of entries)
       if (dateOfTime(time) >= date || isLive) return dateOfTime(time) < date;
     return false;
   });
-}
-
-function groupsOf({ store }: Uses<'store'>, network: string): OwnerGroup[] {
-  return keyspacesFor(network, 'network').flatMap((it) => store.groupsOf(it));
 }
 
 /** Call this when a copy is about to be ready. */

@@ -9,7 +9,7 @@ import type { EvictedDeletes } from './evicted-deletes.ts';
 import { FIRST_ASKED, inTurn } from './hand-over-order.ts';
 
 /*
- * A leaving node hands its lasting entries (`lifetime: 'network'`) over to a member (`leave/hand-over.ts`). It must
+ * A leaving node hands its lasting entries (`lifetime: 'network'`) over to a member (`copies/hand-over/hand-over.ts`). It must
  * also deliver the deletes whose tombstones are gone, whoever made them: their writer may have stopped or crashed, and
  * this node may be the last that knows of them. That takes a search of the member's tables for deleted entries
  * (`evicted-deletes.ts`), unless the member has confirmed them.

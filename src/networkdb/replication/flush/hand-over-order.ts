@@ -1,4 +1,4 @@
-/* Chooses the members that a leaving node asks to take its lasting entries (`leave/hand-over.ts`). */
+/* Chooses the members that a leaving node asks to take its lasting entries (`copies/hand-over/hand-over.ts`). */
 
 /** A hand-over asks this many members at first. */
 export const FIRST_ASKED = 3;

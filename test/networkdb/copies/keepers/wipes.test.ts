@@ -5,7 +5,7 @@ import type { World } from '../../../../src/simulator/index.ts';
 import { slow } from '../../../support/slow.ts';
 import type { Host } from './fleet.ts';
 import { withFleet } from './fleet.ts';
-import { ingressAt, policies, withTenant } from './tenant.ts';
+import { ingressAt, policies, vanish, withTenant } from './tenant.ts';
 
 const BETWEEN: Record<string, (world: World, wiper: Host, third: Host) => Promise<void>> = {
   'a restart of the wiper': (_, wiper) => wiper.restart(),
@@ -103,3 +103,30 @@ slow('a member that was cut off undoes a wipe, so that its entries outlast its l
     assert.equal(await ingressAt(joiner), 'deny');
   });
 });
+
+slow(
+  'a forget beside a failed member says that it has not wiped, and its advice works',
+  async () => {
+    await withTenant(async (world, [member, , job, joiner], held, warnings) => {
+      await job.db.joinNetwork('tenant');
+      vanish(world, job);
+      await world.sleep(30_000);
+      const texts: string[] = [];
+      member.db.on('warning', ({ message }) => texts.push(message));
+      warnings.length = 0;
+      policies(held).set('egress', 'deny');
+      held.leave({ forget: true });
+      await world.sleep(100_000);
+      assert.deepEqual(warnings, ['WARN_NOT_WIPED']);
+      assert.match(texts.join(), new RegExp(`${job.name}.*two minutes after their failure`));
+      const again = await member.db.joinNetwork('tenant');
+      assert.equal(policies(again).size, 2);
+      again.leave({ forget: true });
+      await world.sleep(1_000);
+      assert.deepEqual(
+        [await ingressAt(joiner), warnings.slice(1)],
+        [undefined, ['WARN_LASTING_LOST']],
+      );
+    });
+  },
+);
