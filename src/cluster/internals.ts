@@ -31,6 +31,8 @@ import type { OpenState } from './open-state.ts';
 import type { MemberQueries } from './query-client.ts';
 import { QueryClient } from './query-client.ts';
 
+const PORT_CHECK_MS = 2_000;
+
 /** What the layer above and the simulator need of a member, beyond the public calls of `Memberlist`. */
 export class MemberInternals {
   /** Long-lived streams. */
@@ -63,8 +65,8 @@ export class MemberInternals {
       wasRejected: () => parts.seeds.wasRejected,
       shutOut: () => parts.keyManager.shutOut.reason,
       seedHosts: () => new Set(parts.seeds.hosts().map(({ host }) => host)),
-      checkPort: (member, timeoutMs, done) =>
-        void parts.pinger.streamPing(member, timeoutMs, (outcome, error) => {
+      checkPort: (member, done) =>
+        void parts.pinger.streamPing(member, PORT_CHECK_MS, (outcome, error) => {
           const isClosed = outcome === 'refused' || (error !== null && isClosedPort(error));
           if (isClosed) parts.rejoin.lost.noteAttempt(member.name, true);
           done(isClosed);

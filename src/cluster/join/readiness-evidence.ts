@@ -44,10 +44,9 @@ export interface ReadinessEvidence {
   seedHosts(): ReadonlySet<string>;
   /** The failed and suspected members that leave this side without a majority, each with its number of witnesses. */
   outnumbering(): ReadonlyMap<string, number>;
-  /** Finds out over a stream whether a member's port is closed. */
+  /** Finds out over a stream whether a member's port is closed. That takes at most two seconds. */
   checkPort(
     member: { readonly name: string; readonly address: Address },
-    timeoutMs: number,
     done: (isClosed: boolean) => void,
   ): void;
   /** Whether this service has neither seeds nor a key, so that other projects on its host are members by chance. */

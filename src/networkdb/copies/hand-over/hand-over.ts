@@ -106,7 +106,7 @@ export function handOver(
   const { attachments, clock, life, localName, options, store } = state;
   const { lastResort, transfer } = atStop ?? {};
   const [startedAt, copyAtStart] = [clock.now(), attachments.copyOf(network)];
-  const { promise: ended, resolve } = Promise.withResolvers<void>();
+  const { promise: ended, resolve } = Promise.withResolvers<undefined>();
   const keyspaces = lastingKeyspaces(network).filter((keyspace) => store.sizeOf([keyspace]) > 0);
   const candidates = (): string[] => {
     const staying = otherHolders(state, network).filter(
@@ -155,7 +155,7 @@ export function handOver(
       .map((it) => sayComplete(state, outboxes.of(network, it), !isLatest(copy)));
     wasHeld = isHeld();
     halt();
-    void Promise.all(told).then(() => resolve());
+    void Promise.all(told).then(() => resolve(undefined));
   };
   const halt = (): void => {
     isOver = true;
@@ -228,7 +228,7 @@ export function handOver(
     },
     stop: () => {
       halt();
-      resolve();
+      resolve(undefined);
     },
   };
 }

@@ -50,7 +50,6 @@ const MAX_RETRY_MS = 30_000;
 const MEETING_MS = 2_000;
 /** A member that was heard this recently shows that this node is not cut off. Declaring a failure takes longer. */
 const WITNESS_MS = 5_000;
-const PORT_CHECK_MS = 2_000;
 
 /** A keeper's way to being live. */
 interface Attempt {
@@ -154,7 +153,7 @@ export class Freshness {
     this.#change(own, { name: 'witnessed', isWitnessed: false });
     if (this.#portChecks.getOrInsert(holder, []).push(own) > 1) return;
     // A closed port shows that the holder was within reach, and has crashed.
-    state.membership.readiness.checkPort(record, PORT_CHECK_MS, (isClosed) => {
+    state.membership.readiness.checkPort(record, (isClosed) => {
       for (const it of isClosed ? (this.#portChecks.get(holder) ?? []) : [])
         this.#change(it, { name: 'witnessed', isWitnessed: true });
       this.#portChecks.delete(holder);

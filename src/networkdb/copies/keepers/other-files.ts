@@ -14,7 +14,6 @@ type Context = Uses<
 const DELAY_MS = 50;
 /** That of the networks which this node lacks looks at all attachments. */
 const OTHERS_DELAY_MS = 1_000;
-const PORT_CHECK_MS = 2_000;
 
 /**
  * Counts the other tables files that save each network, for the marks in this node's own (`replica/file-marks.ts`). A
@@ -132,7 +131,7 @@ export class OtherFiles {
   #checkPort(holder: FailedHolder): void {
     if (this.#checked.has(holder.failure)) return;
     this.#checked.add(holder.failure);
-    this.#state.membership.readiness.checkPort(holder, PORT_CHECK_MS, () => this.tick());
+    this.#state.membership.readiness.checkPort(holder, () => this.tick());
   }
 
   #saves(network: string, holder: string): boolean {

@@ -17,7 +17,6 @@ import type { FailedHolder } from '../../replica/peers/failure-reports.ts';
 
 type Context = Uses<'clock' | 'life' | 'membership' | 'replica'>;
 
-const PROBE_MS = 2_000;
 const MAX_PROBES = 64;
 const RESTART_MS = 120_000;
 
@@ -116,7 +115,7 @@ export class SilentHolders {
       if (this.#hasEnded(holder) || this.#probing.has(failure)) continue;
       if (this.#probing.size >= MAX_PROBES) continue;
       this.#probing.add(failure);
-      membership.readiness.checkPort(holder, PROBE_MS, (isClosed) => {
+      membership.readiness.checkPort(holder, (isClosed) => {
         this.#probing.delete(failure);
         if (!isClosed) return;
         this.#ended.add(failure);

@@ -5,8 +5,6 @@ import { isNameHeld, isSuspectedHere } from '../../replica/peers/membership.ts';
 
 type Context = Uses<'attachments' | 'life' | 'membership' | 'nodes' | 'warn'>;
 
-const PORT_CHECK_MS = 2_000;
-
 /** Whether a joiner can do without a keeper that nobody reaches, because it was a live keeper itself. */
 export function isNeedless(
   { attachments, membership }: Uses<'attachments' | 'membership'>,
@@ -39,7 +37,7 @@ export function warnOfMissed(state: Context, network: string, missed: readonly s
   const running: string[] = [];
   let left = records.length;
   for (const record of records)
-    membership.readiness.checkPort(record, PORT_CHECK_MS, (isClosed) => {
+    membership.readiness.checkPort(record, (isClosed) => {
       if (!isClosed && attachments.isMember(network, record.name)) running.push(record.name);
       if ((left -= 1) > 0 || running.length === 0 || own.isLeaving || life.isClosed) return;
       warn.joinedWithoutTables(network, running.sort());
