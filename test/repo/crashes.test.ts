@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 import { slow } from '../support/slow.ts';
 import { NEEDS_LINUX } from '../support/systems.ts';
@@ -9,16 +9,11 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 slow('a crash fails its group with a stack, also after a failed test', NEEDS_LINUX, (t) => {
   const cwd = temporaryFolder(t);
-  writeFileSync(
-    join(cwd, 'group.mjs'),
-    `import { test } from 'node:test';
-    test('fails', () => Promise.reject(new Error('wrong')));
-    test('crashes', () => new Promise(() => setTimeout(() => process.kill(process.pid, 'SIGSEGV'), 200)));`,
-  );
+  const module = resolve('test/support/programs/crashing-tests.ts');
   const runner = `
     import { runGroup } from '${import.meta.resolve('../runner/run-group.ts')}';
     const patience = { testMs: 120_000, exitMs: 120_000 };
-    console.log((await runGroup({ name: 'group', module: 'group.mjs' }, [], patience)).failures.at(-1));`;
+    console.log((await runGroup({ name: 'group', module: ${JSON.stringify(module)} }, [], patience)).failures.at(-1));`;
   const { stdout } = spawnSync(process.execPath, ['-e', runner], { cwd, encoding: 'utf8' });
   assert.match(stdout, /^group: the process crashed with SIGSEGV in or after: crashes/);
   const dumpsHere =
