@@ -107,3 +107,27 @@ slow("--prune with a program's backup of one prefix spares the other keys", asyn
   assert.deepEqual([...table(shop, 1, 'a').keys()], ['acme/1', 'zeta/1']);
   await shop.close();
 });
+
+slow('import sends no entry that all members have, but one whose deadline differs', async () => {
+  const shop = await Shop.of(2);
+  let reads = 0;
+  const codec = {
+    encode: (text: string) => encoded(text),
+    decode: (bytes: Uint8Array) => ((reads += 1), Buffer.from(bytes).toString()),
+  };
+  const network = shop.node(1).db.network('shop')!;
+  const bans = network.table('bans', codec, { lifetime: 'network', ttlMs: 3_600_000 });
+  for (let at = 0; at < 100; at += 1) bans.set(`${at}`, 'x');
+  const { expiresAt } = bans.get('7', { detail: true })!;
+  const { output: input } = await shop.run(['export']);
+  bans.set('7', 'x', { ttlMs: 600_000 });
+  await shop.sleep(1_000);
+  reads = 0;
+  const { output } = await shop.run(['import', 'file'], { input });
+  assert.match(output, /0 created, 1 updated, 0 deleted, 99 unchanged/);
+  assert.equal(reads, 1);
+  assert.equal(bans.get('7', { detail: true })?.expiresAt, expiresAt);
+  await shop.run(['import', 'file', '--check'], { input });
+  assert.ok(reads > 100);
+  await shop.close();
+});

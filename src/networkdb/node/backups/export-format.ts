@@ -44,6 +44,7 @@ const MAX_SHORT_LENGTH = 65_536;
 /** An escape takes up to six characters, for at least one byte. */
 const ESCAPE_EXTRA = 5;
 
+const FIELDS = ['network', 'table', 'key', 'value', 'expiresAt'];
 const VALUE_RULE = '"value" must be text, other JSON than null, or {"hex":"…"} for bytes';
 const HEX_RULE =
   '{"hex":"…"} stands for bytes, and needs pairs of hexadecimal digits: to store such an object, type it as text';
@@ -238,11 +239,11 @@ function problemOf(
   fields: Readonly<Record<string, unknown>>,
   maxValueBytes: number,
 ): string | null {
-  const { network, table, key, value, expiresAt, ...others } = fields;
-  const [unknown] = Object.keys(others);
+  const { value, expiresAt } = fields;
+  const unknown = Object.keys(fields).find((name) => !FIELDS.includes(name));
   if (unknown !== undefined) return `an entry has no field ${JSON.stringify(excerpt(unknown))}`;
   for (const name of ['network', 'table', 'key'] as const) {
-    const given = { network, table, key }[name];
+    const given = fields[name];
     if (typeof given !== 'string' || given === '') return `"${name}" must be text`;
     if (utf8Length(given) > MAX_NAME_BYTES[name])
       return `the name of a ${name} must have at most ${MAX_NAME_BYTES[name]} bytes`;

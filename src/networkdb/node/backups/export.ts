@@ -1,9 +1,8 @@
 import { checkWait, StateError } from '../../../runtime/index.ts';
 import { ANY, checkOptions, TEXT } from '../../arguments.ts';
-import { payloadOf } from '../../store/deadlines.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { FrozenTable } from '../../store/store.ts';
-import { valueText } from '../../tables/file/tables-file-text.ts';
+import { payloadText } from '../../tables/file/tables-file-text.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import { lastingTables } from '../queries/copies.ts';
 import type { Pace } from '../queries/walk.ts';
@@ -70,8 +69,8 @@ async function* piecesOf(
     const network = networkOf(keyspace);
     for (const entry of entries.range({ prefix })) {
       const { key, deadline: expiresAt } = entry;
-      if (wasVisible(entry) && (expiresAt ?? Infinity) > now)
-        text += entryLine({ network, table, key, value: valueText(payloadOf(entry)), expiresAt });
+      const isSaved = wasVisible(entry) && (expiresAt ?? Infinity) > now;
+      if (isSaved) text += entryLine({ network, table, key, value: payloadText(entry), expiresAt });
       if (text.length < PIECE_LENGTH && (count += 1) < PIECE_ENTRIES) continue;
       if (text !== '') yield text;
       [text, count] = ['', 0];

@@ -2,13 +2,12 @@ import type { Query } from '../../../memberlist/index.ts';
 import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import { isWhole } from '../../replica/copy-state.ts';
-import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { isExpiring, isLasting, keyspacesFor, networkOf } from '../../store/keyspaces.ts';
 import { addChecksum, emptyChecksum } from '../../store/checksums.ts';
 import type { EntryStore, FrozenTable } from '../../store/store.ts';
 import { compareText } from '../../store/text-order.ts';
-import { valueText } from '../../tables/file/tables-file-text.ts';
+import { payloadText } from '../../tables/file/tables-file-text.ts';
 import type { CopyLine, SumLine, TableLine } from './lines.ts';
 import { walk } from './walk.ts';
 
@@ -43,7 +42,7 @@ export function* copyLines(state: Context, query: Query): Generator<CopyLine, vo
     const { key, time, owner, deadline } = entry;
     const table = query['table'] === undefined ? entry.table : undefined;
     yield entry.isLive
-      ? { table, key, time, owner, value: valueText(payloadOf(entry)), expiresAt: deadline }
+      ? { table, key, time, owner, value: payloadText(entry), expiresAt: deadline }
       : { table, key, time, owner, value: null };
   }
 }

@@ -1,9 +1,8 @@
 import { sleep } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
-import { payloadOf } from '../../store/deadlines.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { keyspacesFor } from '../../store/keyspaces.ts';
-import { valueText } from '../../tables/file/tables-file-text.ts';
+import { payloadText } from '../../tables/file/tables-file-text.ts';
 import { networkChecksum } from './digests.ts';
 import type { ChangeLine } from './lines.ts';
 import { walk } from './walk.ts';
@@ -84,6 +83,6 @@ function lineOf(
   entry: StoredEntry,
 ): ChangeLine {
   const { table, key, owner } = entry;
-  const value = change === 'delete' ? null : valueText(payloadOf(entry));
+  const value = change === 'delete' ? null : payloadText(entry);
   return { change, network, table, key, owner, value };
 }
