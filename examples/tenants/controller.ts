@@ -49,8 +49,11 @@ export function openController(db: NetworkDB) {
   /** Removes a tenant for good. Release it on all other hosts first. */
   async function remove(name: string): Promise<void> {
     const { network, policies } = await serve(name);
-    // Without the deletes, the leave would warn that it drops the last copy.
-    for (const key of policies.keys()) policies.delete(key);
+    // Without the deletes, the leave would warn that it drops the last copy. As a batch, they leave no half of a tenant
+    // behind if this host is killed.
+    network.batch(() => {
+      for (const key of policies.keys()) policies.delete(key);
+    });
     await network.flush();
     served.delete(name);
     network.leave({ forget: true });

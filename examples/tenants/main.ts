@@ -52,8 +52,10 @@ while (day === undefined) {
 morning.abort();
 await Promise.all(nights);
 
-acme.policies.set('ingress', 'allow');
-acme.policies.set('egress', 'allow');
+acme.network.batch(() => {
+  acme.policies.set('ingress', 'allow');
+  acme.policies.set('egress', 'allow');
+});
 await acme.network.flush();
 await first.restore('acme', day);
 assert.deepEqual([...acme.policies], [['ingress', 'deny']]);

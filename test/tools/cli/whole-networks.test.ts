@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 
 import { utf8 } from '../../../src/index.ts';
+import { BATCH_TABLE } from '../../../src/networkdb/store/batches.ts';
 import { utf8 as encoded } from '../../../src/runtime/index.ts';
 import type { Cluster } from '../../../src/tools/cli/connect.ts';
 import { mergeCopies } from '../../../src/tools/cli/copies.ts';
@@ -125,9 +126,31 @@ slow('import sends no entry that all members have, but one whose deadline differ
   reads = 0;
   const { output } = await shop.run(['import', 'file'], { input });
   assert.match(output, /0 created, 1 updated, 0 deleted, 99 unchanged/);
-  assert.equal(reads, 1);
+  const readsOfPlain = reads;
   assert.equal(bans.get('7', { detail: true })?.expiresAt, expiresAt);
   await shop.run(['import', 'file', '--check'], { input });
-  assert.ok(reads > 100);
+  assert.deepEqual([readsOfPlain, reads], [1, 101]);
   await shop.close();
 });
+
+slow(
+  "a backup has a batch's writes but not its record, and an import writes no record",
+  async () => {
+    const shop = await Shop.of(2);
+    const { db } = shop.node(1);
+    db.network('shop')!.batch(() => {
+      for (const name of ['a', 'b']) table(shop, 1, name).set('k', '');
+    });
+    const input = (await Array.fromAsync(db.export())).join('');
+    const saved = await readExport(encoded(input));
+    assert.deepEqual(
+      saved.map((it) => it.table),
+      ['a', 'b'],
+    );
+    assert.equal((await shop.run(['export'])).output, input);
+    const forged = input.replace('"a"', JSON.stringify(BATCH_TABLE));
+    await assert.rejects(db.import(forged), { code: 'ERR_NAME_INVALID' });
+    assert.equal((await shop.run(['import', 'file'], { input: forged })).exitCode, 2);
+    await shop.close();
+  },
+);
