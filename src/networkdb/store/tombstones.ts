@@ -132,9 +132,8 @@ export class Tombstones {
   #givingWay(maxTombstones: number, added: number, mayLast: boolean): Share | undefined {
     const isOverCap = mayLast && this.#lasting.size + added > MAX_LASTING_TOMBSTONES;
     if (!isOverCap && this.size + added <= maxTombstones) return undefined;
-    const kinds = isOverCap ? [this.#lasting] : [this.#expiring, this.#lasting];
-    const shares = kinds.flatMap(({ bySize }): readonly Share[] => bySize.items.slice(0, 1));
-    return shares.reduce((first, share) => (givesWayBefore(share, first) ? share : first));
+    const [expiring, lasting] = [this.#expiring.bySize.first, this.#lasting.bySize.first];
+    return isOverCap || !expiring || (lasting && givesWayBefore(lasting, expiring)) ? lasting : expiring;
   }
 }
 

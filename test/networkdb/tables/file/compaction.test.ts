@@ -51,6 +51,21 @@ for (const [kind, value] of Object.entries({
   );
 }
 
+test('a load right after the first start is saved once', async () => {
+  await simulate({ seed: 1 }, async (world) => {
+    const disk = new Disk();
+    const node = await world.spawn({ files: disk, config: { tables: { file: PATH } } });
+    const network = await node.db.joinNetwork('n');
+    const table = network.table('t', utf8(), { lifetime: 'network' });
+    for (let at = 0; at < 100; at += 1) table.set(`key-${at}`, 'x'.repeat(100));
+    await network.flush();
+    await world.sleep(2_000);
+    assert.deepEqual([disk.count('replace'), disk.appended.includes('key-')], [1, false]);
+    node.crash();
+    assert.equal((await start(world, disk)).table.size, 100);
+  });
+});
+
 slow('the tombstones that a file must keep are no reason to compact it', async () => {
   await withNode(async ({ world, disk, node, table }) => {
     const before = disk.replacements;
