@@ -18,10 +18,10 @@ export function comparesNatively(text: string): boolean {
   return !FROM_SURROGATES_ON.test(text);
 }
 
-/** How many UTF-16 units two texts share at their start. @param known - a lower bound */
-export function commonLength(a: string, b: string, known = 0): number {
+/** How many UTF-16 units two texts share at their start. */
+export function commonLength(a: string, b: string): number {
   const end = Math.min(a.length, b.length);
-  let at = known;
+  let at = 0;
   while (at < end && a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
   return at;
 }

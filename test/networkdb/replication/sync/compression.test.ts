@@ -58,22 +58,15 @@ test('a request says that its sender reads Brotli, except to Go', () => {
   );
 });
 
-test('one answer to several requests uses Brotli only if each of them allows it', () => {
-  for (const said of [
-    [true, true],
-    [true, false],
-    [false, true],
-  ]) {
-    const node = nodeWith([]);
+test('only the answer to a numbered request, which Go never sends, uses Brotli', () => {
+  for (const numbers of [[7], []]) {
+    const node = nodeWith(['joiner']);
     const sent: unknown[] = [];
     node.state.membership.sendStream = (_to, _message, _done, readsBrotli) =>
       sent.push(readsBrotli);
-    for (const [number, readsBrotli] of said.entries())
-      node.receiveSync('joiner', { isRequest: true, numbers: [number], readsBrotli });
-    node.add(['joiner']);
-    node.bulkSync.nodeJoined('joiner');
+    node.receiveSync('joiner', { isRequest: true, numbers });
     node.run(0);
-    assert.equal(only(sent), !said.includes(false));
+    assert.equal(only(sent), numbers.length > 0);
   }
 });
 
