@@ -133,7 +133,9 @@ export class Tombstones {
     const isOverCap = mayLast && this.#lasting.size + added > MAX_LASTING_TOMBSTONES;
     if (!isOverCap && this.size + added <= maxTombstones) return undefined;
     const [expiring, lasting] = [this.#expiring.bySize.first, this.#lasting.bySize.first];
-    return isOverCap || !expiring || (lasting && givesWayBefore(lasting, expiring)) ? lasting : expiring;
+    return isOverCap || !expiring || (lasting && givesWayBefore(lasting, expiring))
+      ? lasting
+      : expiring;
   }
 }
 
