@@ -128,8 +128,9 @@ slow('import sends no entry that all members have, but one whose deadline differ
   assert.match(output, /0 created, 1 updated, 0 deleted, 99 unchanged/);
   const readsOfPlain = reads;
   assert.equal(bans.get('7', { detail: true })?.expiresAt, expiresAt);
+  reads = 0;
   await shop.run(['import', 'file', '--check'], { input });
-  assert.deepEqual([readsOfPlain, reads], [1, 101]);
+  assert.deepEqual([readsOfPlain, reads], [1, 100]);
   await shop.close();
 });
 
