@@ -12,7 +12,8 @@ import { trafficSoFar } from './traffic.ts';
 
 export type Host = Child<Order, Answer>;
 
-const ORDER_LIMIT_MS = 300_000;
+/** One order has all rounds of a job's writes. */
+const ORDER_LIMIT_MS = 1_200_000;
 /** Between two samples of the idle cluster, for each process that they read. */
 const SAMPLE_MS = 25;
 

@@ -1,6 +1,6 @@
 import type { ReportTable } from '../../testkit/report/report.ts';
 import type { Figures } from '../framework/bench.ts';
-import type { Comparison } from '../framework/summary.ts';
+import type { Comparison, Samples } from '../framework/summary.ts';
 import {
   comparisonTable,
   medianOrNull,
@@ -8,7 +8,10 @@ import {
   ratiosOf,
   ratioText,
 } from '../framework/summary.ts';
+import type { Estimate } from './noise.ts';
+import { endsOf, standsOut, TOO_NOISY, verdictOf } from './noise.ts';
 import type { Job, Plan } from './play.ts';
+import { RARE_PER_SECOND } from './play.ts';
 
 /* The rows of the report, and our aims. */
 
@@ -32,7 +35,12 @@ const AIMS: Aims = {
   'idle cpuMs': 0.7,
 };
 /** Members with a process each share neither wake-ups nor compiled code. */
-const AIMS_APART: Aims = { 'write cpuMs': 0.5, 'idle cpuMs': 0.8 };
+const AIMS_APART: Aims = {
+  'write cpuMs': 0.5,
+  'aged cpuMs': 1,
+  'rare cpuMs': 0.7,
+  'idle cpuMs': 0.8,
+};
 
 type Row = readonly [name: string, figure: string, unit: keyof typeof UNITS];
 
@@ -64,6 +72,8 @@ const ROWS: Readonly<Record<Job, readonly [title: string, ...rows: Row[]]>> = {
   ],
   kill: ['a kill', ...COSTS, DIALS, KNOWN],
   write: ['a write', ...COSTS, KNOWN],
+  aged: ['a write in aged processes', ...COSTS, KNOWN],
+  rare: [`a write at ${RARE_PER_SECOND} a second, in aged processes`, ...COSTS, KNOWN],
   join: [
     'a joiner',
     ...COSTS,
@@ -73,6 +83,38 @@ const ROWS: Readonly<Record<Job, readonly [title: string, ...rows: Row[]]>> = {
   ],
   idle: ['an idle second', ...COSTS, ['memory of all members', 'allBytes', 'MB']],
 };
+
+/**
+ * A figure of each run. One that was measured directly has an interval without width. One that is a difference from the
+ * idle cluster is NaN unless it stands out from the noise. A count may be zero, so it always stays.
+ */
+function estimatesOf(runs: readonly Figures[], figure: string, unit: Row[2]): Estimate[] {
+  return runs.map((figures) => {
+    const read = (key: string): number => (figures[key] ?? NaN) / UNITS[unit];
+    const middle = read(figure);
+    if (!hasNoise(figures, figure)) return { low: middle, middle, high: middle };
+    const estimate = { low: read(`${figure} low`), middle, high: read(`${figure} high`) };
+    return unit === '' || standsOut(estimate) ? estimate : { low: NaN, middle: NaN, high: NaN };
+  });
+}
+
+function hasNoise(figures: Figures | undefined, figure: string): boolean {
+  return figures?.[`${figure} low`] !== undefined;
+}
+
+/** The lowest or the highest ratio that the intervals allow, as the median of the runs. */
+function ratioAt(
+  end: 'low' | 'high',
+  ours: readonly Estimate[],
+  go: readonly Estimate[],
+): number | null {
+  return medianOrNull(ratiosOf(endsOf(ours, end), endsOf(go, end === 'low' ? 'high' : 'low')));
+}
+
+function aimText(aim: number | undefined, low: number | null, high: number | null): string {
+  if (aim === undefined || low === null || high === null) return '';
+  return `${aim}: ${high <= aim ? 'met' : low > aim ? 'missed' : 'within the noise'}`;
+}
 
 /** @param results - for each side, the figures of each run */
 export function tableOf(
@@ -89,25 +131,40 @@ export function tableOf(
     ]);
   });
   rows.push(['removals of running instances', 'removals', '']);
-  const compared = rows.map(([name, figure, unit]): Comparison => {
-    const read = (figures: Figures): number => (figures[figure] ?? NaN) / UNITS[unit];
-    return { name, unit, isCount: unit === '', samples: results.map((side) => side.map(read)) };
+  const estimates = rows.map(([, figure, unit]) =>
+    results.map((runs) => estimatesOf(runs, figure, unit)),
+  );
+  const compared = rows.map(([name, , unit], at): Comparison => {
+    const samples = estimates[at]!.map((runs) => endsOf(runs, 'middle'));
+    return { name, unit, isCount: unit === '', samples };
   });
   const title = `The core jobs among ${size} members in ${processes} processes`;
   const table = comparisonTable(title, sides, compared);
   const go = sides.indexOf('Go');
-  if (go < 1) return table;
-  const aims = compared.map(({ samples }, at) => {
-    const aim = (processes === size ? AIMS_APART : AIMS)[rows[at]![1]];
-    const ratio = medianOrNull(ratiosOf(samples[0]!, samples[go]!));
-    if (aim === undefined || ratio === null) return '';
-    return `${aim}: ${ratio >= 0 && ratio <= aim ? 'met' : 'missed'}`;
-  });
-  return {
-    ...table,
-    columns: [...table.columns, 'aim beside Go'],
-    rows: table.rows.map((cells, at) => [...cells, aims[at]!]),
+  const cellsOf = ([, figure, unit]: Row, at: number): ReportTable['rows'][number] => {
+    const [ours = [], ...peers] = estimates[at]!;
+    const cells = [...table.rows[at]!];
+    const isNoisy = hasNoise(results[0]?.[0], figure);
+    if (isNoisy) {
+      // The cells are the name, ours, the figure and the ratio of each peer, and the result.
+      for (const column of sides.keys().map((side) => 2 * side || 1)) cells[column] ||= TOO_NOISY;
+      if (peers.length > 0) cells[cells.length - 1] = verdictOf(ours, peers);
+    }
+    if (go < 1) return cells;
+    const [low, high] = [
+      ratioAt('low', ours, peers[go - 1]!),
+      ratioAt('high', ours, peers[go - 1]!),
+    ];
+    const hasInterval = isNoisy && unit !== '' && low !== null && high !== null;
+    const aim = (processes === size ? AIMS_APART : AIMS)[figure];
+    return [
+      ...cells,
+      hasInterval ? `${ratioText(low)}–${ratioText(high)}` : '',
+      aimText(aim, low, high),
+    ];
   };
+  const more = go < 1 ? [] : ['ratio to Go within the noise', 'aim beside Go'];
+  return { ...table, columns: [...table.columns, ...more], rows: rows.map(cellsOf) };
 }
 
 /** The table of `docs/reference/performance.md`: our medians, and their ratios to Go. Those that we lose are bold. */
@@ -122,10 +179,14 @@ export function summaryOf(
     join: `a joiner fetches ${entries.toLocaleString('en')} entries`,
   };
   const cells = (figure: string, unit: keyof typeof UNITS): string[] => {
-    const read = (runs: readonly Figures[]): number[] =>
-      runs.map((figures) => (figures[figure] ?? NaN) / UNITS[unit]);
+    const read = (runs: readonly Figures[]): Samples =>
+      endsOf(estimatesOf(runs, figure, unit), 'middle');
     const ratio = medianText(ratiosOf(read(ours), read(go)), '', ratioText);
-    return [medianText(read(ours), unit), Number(ratio) > 1 ? `**${ratio}**` : ratio];
+    const absent = hasNoise(ours[0], figure) ? TOO_NOISY : '';
+    return [
+      medianText(read(ours), unit) || absent,
+      Number(ratio) > 1 ? `**${ratio}**` : ratio || absent,
+    ];
   };
   return {
     title: 'For the performance page',
