@@ -47,13 +47,20 @@ export type Chapter = Omit<ClusterEvent, 'at'> & Pick<Report, 'isNew'> & { at: n
 export function storiesOf(journals: ReadonlyMap<string, Journal>): Map<string, Chapter[]> {
   const tellings = [...journals].flatMap(([keeper, { reports, isCurrent }]) =>
     [...groupBy(reports, (report) => topicOf(report, keeper))].map(([topic, told]) => {
-      return { topic, told, isCurrent, ids: idsOf(told), weight: weightOf(told) };
+      const meanAt = told.reduce((sum, { at }) => sum + at, 0) / told.length;
+      return { topic, told, isCurrent, meanAt, ids: idsOf(told), weight: weightOf(told) };
     }),
   );
   const chapterOf = new Map<Report, Chapter>();
   const stories = new Map<string, Chapter[]>();
   for (const [topic, versions] of groupBy(tellings, (one) => one.topic)) {
-    versions.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || b.weight - a.weight);
+    // Of equal journals, one whose witness was frozen has the worse times.
+    versions.sort(
+      (a, b) =>
+        Number(b.isCurrent) - Number(a.isCurrent) ||
+        b.weight - a.weight ||
+        Math.trunc((a.meanAt - b.meanAt) / LATE_MS),
+    );
     const alike = groupBy(
       versions.flatMap(({ told, ids }) => told.map((report, at) => ({ report, id: ids[at] }))),
       ({ id }) => id,
@@ -123,3 +130,6 @@ function putInOrder(chapters: readonly Chapter[]): void {
     next = chapter.at;
   }
 }
+
+/** The delays of answers shift times by less. */
+const LATE_MS = 1_000;

@@ -142,6 +142,20 @@ slow('the readers record that a frozen instance has left the list and returned',
   await shop.close();
 });
 
+slow('of two readers that saw the same, the one that was not frozen tells it', async () => {
+  const shop = await Shop.of(3);
+  for (const number of [1, 2]) orders(shop, number);
+  orders(shop, 3).register(3);
+  await shop.sleep(5_000);
+  shop.node(1).runtime.pause(35_000);
+  await shop.kill(3);
+  await shop.sleep(60_000);
+  assert.deepEqual(await eventsOf(shop, 'unlisted'), [
+    'unlisted shop/orders on d3: its member does not answer (d2)',
+  ]);
+  await shop.close();
+});
+
 slow('a kill that a frozen reader learns of late unlists its instance once', async () => {
   const shop = await Shop.of(3);
   for (const number of [1, 2, 3]) orders(shop, number).register(number);

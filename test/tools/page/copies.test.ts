@@ -107,6 +107,7 @@ slow('a member that waits on two networks shows both waits', async () => {
     waits.join('\n'),
     /joining acme .*\(d[23], d[23]\).*\n.*joining initech .*\(d[45], d[45]\)/,
   );
+  assert.equal(members.rows.find(({ name }) => name === 'd6')!.lagMs, null);
   assert.match(
     members.rows.find(({ name }) => name === 'd6')!.remark,
     /acme, for .*; initech, for/,

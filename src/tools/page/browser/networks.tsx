@@ -18,9 +18,7 @@ export function Networks({ view }: { view: View }): JSX.Element {
     <Section
       id="networks"
       title={`Networks · ${count(view.networks.length + view.omittedNetworks)}`}
-      aside={
-        <Search label="Filter by network, member, machine" value={filter} onChange={setFilter} />
-      }
+      aside={<Search label="Filter by name or holder" value={filter} onChange={setFilter} />}
     >
       <div class="scroll" tabIndex={0} role="region" aria-label="Copies">
         <Rows columns={COLUMNS} rows={found} ifNone="No network matches." />
