@@ -37,7 +37,9 @@ const OLD_FRAMEWORKS = [
 
 const [tarball, ...chosen] = process.argv.slice(2);
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
-assert.ok(readFileSync('README.md', 'utf8').includes(`npm install ${ALLOW_GIT} git+`));
+assert.ok(
+  readFileSync('docs/start/toolchains.md', 'utf8').includes(`npm install ${ALLOW_GIT} git+`),
+);
 
 /** @returns the folder with the programs of a package */
 function installTool(name) {

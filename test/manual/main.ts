@@ -31,20 +31,23 @@ async function terminate(terminal: Child): Promise<void> {
 
 async function followReadme(reader: Reader): Promise<void> {
   const readme = new Page('README.md');
-  const [stock, tuned, rotate] = [readme.next('js'), readme.next('js'), readme.next('js')];
-  const installs = readme.nextCommands();
+  const [install = ''] = readme.nextCommands();
+  const withPnpm = new Page('docs/start/toolchains.md').quotes('pnpm add');
+  const installs = [install, install.replace('npm install', withPnpm)];
   // The steps demo and stranger of .ci/run run these two.
   assert.deepEqual(readme.nextCommands(), ['npm ci && npm run demo', 'npm ci && npm test']);
-  const [service, gateway] = [readme.next('js'), readme.next('js')];
-  assert.deepEqual(readme.unread, []);
+  const [stock, tuned, rotate] = [readme.next('js'), readme.next('js'), readme.next('js')];
+  const firstCall = new Page('docs/start/first-call.md');
+  const [service, gateway] = [firstCall.next('js'), firstCall.next('js')];
+  assert.deepEqual([...readme.unread, ...firstCall.unread], []);
   const withFile = readme.quotes("joinCluster('shop', { tables: { file: 'shop.tables' } })");
   const programs = {
     [readme.quotes('stock.mjs')]: stock,
     'kept.mjs': stock.replace("joinCluster('shop')", withFile),
     'tuned.mjs': `${tuned}process.exit();`,
     [readme.quotes('rotate.mjs')]: rotate,
-    [readme.quotes('service.mjs')]: service,
-    [readme.quotes('gateway.mjs')]: gateway,
+    [firstCall.quotes('service.mjs')]: service,
+    [firstCall.quotes('gateway.mjs')]: gateway,
   };
 
   readme.quotes(PACK);
@@ -61,7 +64,7 @@ async function followReadme(reader: Reader): Promise<void> {
   await keepStock(reader, 'with-npm');
   await reader.run('with-npm', 'node tuned.mjs');
   await rotateBesideStock(reader, 'with-npm', readme);
-  await callByName(reader, 'with-npm', readme);
+  await callByName(reader, 'with-npm', firstCall);
 }
 
 async function shareStock(
@@ -104,9 +107,9 @@ async function rotateBesideStock(reader: Reader, project: string, readme: Page):
   await reader.closeTerminals();
 }
 
-async function callByName(reader: Reader, project: string, readme: Page): Promise<void> {
+async function callByName(reader: Reader, project: string, page: Page): Promise<void> {
   const start = (port: number): Child =>
-    reader.start(project, readme.quotes(`node service.mjs ${port}`));
+    reader.start(project, page.quotes(`node service.mjs ${port}`));
   const [first, second] = [start(3001), start(3002)];
   for (const terminal of [first, second])
     await terminal.prints(/^hello from 3002\nhello from 3001$/m, LIMIT_MS);
@@ -131,67 +134,84 @@ async function followGuide(reader: Reader): Promise<void> {
     return terminal;
   };
 
-  // Steps 1 to 3: install, and write the services.
+  const assertDiscount = async (port: number): Promise<void> =>
+    assert.equal(await run(`curl localhost:${port}`), 'tea: 25 % off\n');
+
+  // Steps 1 and 2: install, and join.
   guide.quotes(PACK);
   for (const command of guide.nextCommands()) await reader.install(project, command);
   const shop = guide.next('js');
+  const changeCall = (): Promise<void> =>
+    reader.save(project, {
+      'shop.mjs': shop.replace(/^.*await joinCluster.*\n/m, guide.next('js')),
+    });
+
+  // Step 3: write and read.
   await reader.save(project, {
     [guide.quotes('shop.mjs')]: shop,
-    [guide.quotes('products.mjs')]: guide.next('js'),
-    [guide.quotes('orders.mjs')]: guide.next('js'),
+    [guide.quotes('admin.mjs')]: guide.next('js'),
   });
-
-  // Step 4: run them.
   const starts = guide.nextCommands();
-  const terminals: Child[] = [];
-  for (const command of starts) terminals.push(await start(command));
+  const admins: Child[] = [];
+  for (const command of starts) admins.push(await start(command));
+  const restart = async (at: number, command: string): Promise<void> => {
+    await pressCtrlC(admins[at]!);
+    admins[at] = await start(command);
+  };
   const warning = new RegExp(guide.quotes('CLUSTER_KEYS is not set'));
-  for (const terminal of terminals) await terminal.prints(warning, LIMIT_MS);
-  const answers = await run(...guide.nextCommands());
-  assert.deepEqual(answers.split('\n').sort(), guide.next('text').split('\n').sort());
-
-  // A client that connects and sends nothing, as a browser may, must not keep an instance from stopping.
+  for (const terminal of admins) await terminal.prints(warning, LIMIT_MS);
+  assert.equal(await run(...guide.nextCommands()), guide.next('text'));
+  // A client that connects and sends nothing, as a browser may, must not keep a member from stopping.
   const idle = `node -e "net.connect(3001, '127.0.0.1', () => console.log('connected'))"`;
   await reader.start(project, idle).prints(/^connected$/m, LIMIT_MS);
-  await pressCtrlC(terminals[0]!);
-  assert.match(await run('curl localhost:3003 localhost:3003'), /^(total.*:3002\/price\n){2}$/);
-  const listed = await run(guide.quotes('npx networkdb services'));
-  assert.deepEqual(listed.match(/:300\d\b/g)?.sort(), [':3002', ':3003'], listed);
-
-  // Step 5: change the setting.
-  const [set = '', ...asks] = guide.nextCommands();
+  await restart(0, starts[0]!);
+  assert.equal(await run('curl localhost:3001'), 'tea: 10 % off\n');
+  const [set = ''] = guide.nextCommands();
   await run(set);
-  assert.equal(await run(...asks), guide.next('text'));
   await assert.rejects(run(set.replace('25', guide.quotes('250'))), /nothing was changed/);
-  terminals[0] = await start(starts[0]!);
-  assert.match(await run('curl localhost:3001'), /^tea: 25 % off/);
-  await Promise.all(terminals.map(pressCtrlC));
+  await assertDiscount(3002);
 
-  // Step 6: add a key, and rotate it.
+  // Step 4: save the table.
+  await changeCall();
+  for (const [at, command] of starts.entries()) await restart(at, command);
+  await Promise.all(admins.map(pressCtrlC));
+
+  // Step 5: add a key, and rotate it.
   await run(...guide.nextCommands());
   const keyedStarts = starts.map((command) => command.replace('node', 'node --env-file=.env'));
   guide.quotes(keyedStarts[0]!);
-  const keyed = await Promise.all(keyedStarts.map(start));
-  assert.match(await run('curl localhost:3001'), /^tea: 0 % off/);
-  for (const terminal of keyed) assert.doesNotMatch(terminal.output, /WARN_UNENCRYPTED/);
-  await run(`${set} --key-file .env`, ...guide.nextCommands());
+  for (const [at, command] of keyedStarts.entries()) admins[at] = await start(command);
+  await assertDiscount(3001);
+  for (const terminal of admins) assert.doesNotMatch(terminal.output, /WARN_UNENCRYPTED/);
+  await reader.save(project, { [guide.quotes('rotate.mjs')]: guide.next('js') });
+  await run('cp .env old.env', guide.quotes('node --env-file=.env rotate.mjs'));
+  await assert.rejects(run('npx networkdb status --key-file old.env'), { code: 3 });
 
-  // Step 7: tune. The restarts also show that the key in .env still admits a member after the rotation.
-  const tuned = shop.replace(/^.*await joinCluster.*\n/m, guide.next('js'));
-  await reader.save(project, { 'shop.mjs': tuned });
+  // Step 6: tune. The restarts also show that a member can join with the key in .env.
+  await changeCall();
   const status = guide.quotes('npx networkdb status --key-file .env');
-  for (const [at, command] of keyedStarts.entries()) {
-    await pressCtrlC(keyed[at]!);
-    if (command.includes('products')) assert.match(await run('curl localhost:3003'), /^total: 9/);
-    keyed[at] = await start(command);
-    if (at > 0) continue;
-    const halfway = await run(`${status} || true`);
-    assert.ok(halfway.includes(guide.quotes('a different profile')), halfway);
-  }
-  assert.equal((await run(status)).split('\n')[0], guide.quotes('shop: OK, 3 members'));
-  // Step 8 needs an address that other machines can reach.
-  assert.match(await run('curl localhost:3003'), /^total: 9.00, asked http:..192\.168\.77\.2:/);
-  await Promise.all(keyed.map(terminate));
+  await restart(0, keyedStarts[0]!);
+  const halfway = await run(`${status} || true`);
+  assert.ok(halfway.includes(guide.quotes('a different profile')), halfway);
+  await restart(1, keyedStarts[1]!);
+  assert.equal((await run(status)).split('\n')[0], guide.quotes('shop: OK, 2 members'));
+
+  // Step 7: call by name.
+  await reader.save(project, {
+    [guide.quotes('products.mjs')]: guide.next('js'),
+    [guide.quotes('orders.mjs')]: guide.next('js'),
+  });
+  const services: Child[] = [];
+  for (const command of guide.nextCommands()) services.push(await start(command));
+  const answers = await run(...guide.nextCommands());
+  assert.deepEqual(answers.split('\n').sort(), guide.next('text').split('\n').sort());
+  await pressCtrlC(services.shift()!);
+  assert.match(await run('curl localhost:3005 localhost:3005'), /^(total.* port 3004\n){2}$/);
+  const listed = await run(guide.quotes('npx networkdb services --key-file .env'));
+  // Step 8 needs addresses that other machines can reach.
+  const addresses = listed.match(/[\d.]+:300\d\b/g)?.sort();
+  assert.deepEqual(addresses, ['192.168.77.2:3004', '192.168.77.2:3005'], listed);
+  await Promise.all([...admins, ...services].map(terminate));
   assert.deepEqual(guide.unread, []);
 }
 

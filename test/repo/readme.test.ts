@@ -185,10 +185,10 @@ test("a page's first block shows where its node comes from, or the text before i
 });
 
 test(
-  'the service of the README runs as pasted: two processes call each other, and stop on either signal',
+  'the service of the first call runs as pasted: two processes call each other, and stop on either signal',
   NEEDS_UNIX,
   async () => {
-    const start = await paste('README.md', '.register(');
+    const start = await paste('docs/start/first-call.md', '.register(');
     const ports = [await freePort(), await freePort()];
     const [a, b] = [start(`${ports[0]}`), start(`${ports[1]}`)];
     await a.printed(new RegExp(`hello from ${ports[1]}`));

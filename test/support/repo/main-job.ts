@@ -10,6 +10,7 @@ import { readFiles } from './source-files.ts';
 
 const PAGES = [
   'README.md',
+  'docs/start/first-call.md',
   'docs/use/service-discovery.md',
   'docs/use/load-balancing.md',
   'docs/use/routing.md',

@@ -6,12 +6,13 @@ import process from 'node:process';
 import { setTimeout as wait } from 'node:timers/promises';
 
 /*
- * Draws docs/two-terminals.svg: runs the README's example as two real processes, kills one, and
+ * Draws docs/two-terminals.svg: runs the manual's first call as two real processes, kills one, and
  * shows what each printed, at the time at which it printed it. After `npm run build`:
  *
- *   node scripts/record-readme.js
+ *   node scripts/record-first-call.js
  */
 
+const PAGE = 'docs/start/first-call.md';
 const OUT = 'docs/two-terminals.svg';
 const PORTS = [3001, 3002];
 const GIVE_UP_MS = 40_000;
@@ -23,11 +24,11 @@ const LINE = 19;
 /** The lines that get a colour, by their CSS class. */
 const KINDS = { typed: /^\$/, gone: /^Killed/, second: /3002$/ };
 
-/** The README's program that registers a service. */
+/** The page's program that registers a service. */
 function example() {
-  const blocks = readFileSync('README.md', 'utf8').matchAll(/^```js\n([\s\S]*?)^```$/gm);
+  const blocks = readFileSync(PAGE, 'utf8').matchAll(/^```js\n([\s\S]*?)^```$/gm);
   const code = [...blocks].find(([block]) => block.includes('.register('))?.[1];
-  if (code === undefined) throw new Error('README.md registers no service');
+  if (code === undefined) throw new Error(`${PAGE} registers no service`);
   return code;
 }
 
