@@ -10,7 +10,7 @@ module.exports = {
       // After this time pm2 stops the old worker anyway, although the new one may still wait for its tables.
       listen_timeout: 86_400_000,
       // The longest stop: 10 s for running requests, and 50 s for the node.
-      kill_timeout: 60_000,
+      kill_timeout: 120_000,
     },
   ],
 };

@@ -13,7 +13,7 @@ export const rotations: Command = {
   --rotations N   consecutive rotations, default 1000
   --loss RATE     fraction of packets lost, default 0.2
   --seed N        random seed, default 1
-  --rules N       instead, play N runs of random key events and check the rules of docs/reference/keys.md
+  --rules N       instead, play N runs of random key events and check the rules of docs/internals/keys.md
 
 Ctrl-C stops after the current rotation and prints the report.
 `,

@@ -8,7 +8,7 @@ import { losing } from '../framework/loss.ts';
 import { Wiretap } from '../../testkit/peers/wiretap.ts';
 
 /*
- * Plays random events in the life of a cluster's keys, and checks the promises of `docs/reference/keys.md` after each.
+ * Plays random events in the life of a cluster's keys, and checks the promises of `docs/internals/keys.md` after each.
  * A model knows which key must be current, which keys must admit a new member and which must not.
  */
 

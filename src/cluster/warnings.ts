@@ -83,7 +83,7 @@ export class ClusterWarnings extends Warnings {
   firstKeyBesidePeers(): void {
     const text =
       'this member had no key, so it now encrypts, and is cut off from each member that lacks the new key: ' +
-      'to turn on encryption without a split, restart the members as in docs/reference/keys.md#turn-on-encryption';
+      'to turn on encryption without a split, restart the members as in docs/run/keys.md#turn-on-encryption';
     this.usage(text, {}, { isNote: true });
   }
 

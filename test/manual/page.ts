@@ -7,9 +7,13 @@ export class Page {
   readonly text: string;
   readonly #unread: { language: string; code: string }[];
 
-  constructor(path: string) {
+  /** @param part - the headings at which the test begins and ends, if another test follows the rest */
+  constructor(path: string, part: { from?: string; to?: string } = {}) {
+    const whole = readFileSync(path, 'utf8');
+    const [from, to] = [part.from, part.to].map((it) => it && whole.indexOf(`\n## ${it}\n`));
+    assert.ok(from !== -1 && to !== -1, `${path} lacks a heading of ${JSON.stringify(part)}`);
     this.path = path;
-    this.text = readFileSync(path, 'utf8');
+    this.text = whole.slice(from || 0, to || undefined);
     this.#unread = [...this.text.matchAll(/^```(\w+).*\n([^]*?)^```$/gm)].map(
       ([, language = '', code = '']) => ({ language, code }),
     );

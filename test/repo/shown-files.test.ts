@@ -42,7 +42,10 @@ test('the lines that the manual shows of the example service are in its files', 
 
 test('the pods get the grace period that the manual names, which covers their longest stop', () => {
   const secondsIn = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1]);
-  const nodeSeconds = secondsIn(manual, /`db\.stop\(\)` takes about (\d+) s/);
+  const stopping = /^## Stopping$[^]*?^## /m.exec(manual)?.[0] ?? '';
+  const terms = [...stopping.matchAll(/\| (\d+) s +\|$/gm)].map(([, seconds]) => Number(seconds));
+  const nodeSeconds = terms.reduce((sum, seconds) => sum + seconds, 0);
+  assert.equal(secondsIn(stopping, /`db\.stop\(\)` takes (\d+) s/), nodeSeconds);
   const service = readFileSync(`${EXAMPLE}/main.mjs`, 'utf8');
   const requestSeconds = secondsIn(service, /graceMs: (\d+)_000/);
   for (const name of ['deployment', 'statefulset']) {

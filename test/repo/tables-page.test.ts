@@ -106,3 +106,20 @@ slow(
     assert.ok(kept < 10 && conflicts === 0, `${kept} edits were kept, with ${conflicts} events`);
   },
 );
+
+slow('its counter loses no count when two members add at once, and one of them stops', async () => {
+  interface Recipe {
+    count(day: string): void;
+    total(day: string): number;
+  }
+  await simulate({ nodes: 2 }, async (world) => {
+    const recipes: Recipe[] = [];
+    for (const { db } of world.nodes) {
+      const scope = { db, json, network: await db.joinNetwork('shop') };
+      recipes.push((await runBlock(PAGE, 'const views', scope, '{ count, total }')) as Recipe);
+    }
+    for (const day of ['1', '1', '10']) for (const recipe of recipes) recipe.count(day);
+    await world.node('n2').stop();
+    assert.deepEqual([recipes[0]!.total('1'), recipes[0]!.total('10')], [4, 2]);
+  });
+});

@@ -11,7 +11,7 @@ import { optionsOf } from './options.ts';
 import type { Step } from './script.ts';
 
 /*
- * "Changing the key" in docs/reference/keys.md, with rollbacks and retries, during deploys, writes and rotations. The run's mild
+ * "Change the key after a leak" in docs/run/keys.md, with rollbacks and retries, during deploys, writes and rotations. The run's mild
  * faults return meanwhile: packets are lost, doubled and reordered, and processes crash. Partitions do not, because a
  * member that misses the last step is shut out by design.
  *

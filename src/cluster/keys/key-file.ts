@@ -298,7 +298,7 @@ export class KeyFile {
     const { isByFile, isRevoking } = keys.state;
     if (!store.isRotating || !isRevoking || !isByFile || doomed.length === 0) return;
     this.#warn(
-      `the key file ${this.#path} adds the key ${doomed.join(' and ')} during a change of its first key, which revokes all others: remove it, and add a fresh key when the change is done, as docs/run/key-file.md describes`,
+      `the key file ${this.#path} adds the key ${doomed.join(' and ')} during a change of its first key, which revokes all others: remove it, and add a fresh key when the change is done, as docs/run/keys.md describes`,
     );
   }
 

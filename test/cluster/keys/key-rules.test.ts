@@ -38,7 +38,7 @@ import { slow } from '../../support/slow.ts';
 import { NEEDS_UNIX } from '../../support/systems.ts';
 
 /*
- * The edges of the rules in docs/reference/keys.md. `sim/rotations/rules.ts` checks them together in random runs.
+ * The edges of the rules in docs/internals/keys.md. `sim/rotations/rules.ts` checks them together in random runs.
  */
 
 const [A, B, C] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [

@@ -13,7 +13,7 @@ import { needs } from '../../support/releases.ts';
 import { slow, smallOr } from '../../support/slow.ts';
 
 /*
- * "Changing the key" in docs/reference/keys.md, by each way in which members get their keys. A member that keeps the old key
+ * "Change the key after a leak" in docs/run/keys.md, by each way in which members get their keys. A member that keeps the old key
  * runs throughout.
  */
 

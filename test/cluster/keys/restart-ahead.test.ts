@@ -6,7 +6,7 @@ import { assertRing, KEY_FILE, KeyCluster, listOf } from '../../support/key-clus
 import { NEW, OLD } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
 
-/* A member restarts while step 2 waits for another, and has then finished the change alone. See docs/run/key-file.md. */
+/* A member restarts while step 2 waits for another, and has then finished the change alone. See docs/run/keys.md. */
 
 const READ_MS = 3000;
 const STEP_2 = listOf(NEW, OLD);

@@ -138,7 +138,7 @@ function adviceOutsideChange(
   named: string | null,
 ): string {
   if (members.every(({ status }) => status.keys.length === 0))
-    return 'turn on encryption, as docs/reference/keys.md describes';
+    return 'turn on encryption, as docs/run/keys.md describes';
   if (named !== null && keys.length > 1)
     return `check the fingerprint after --new, because the members were given ${listed(keys)}, and not ${named}`;
   if (keys.length > 2)
