@@ -114,7 +114,7 @@ slow(
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
       LAST_RELEASE,
-      'memberlist/index.js',
+      'cluster/public.js',
     );
     const cluster = new MemberCluster();
     const node = await cluster.spawn(SEALED);

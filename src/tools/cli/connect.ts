@@ -146,7 +146,7 @@ async function clusterOf(
   const old = nodes.find((node) => node.state === 'alive' && kindOf(node.metadata) === 'tooOld');
   if (old !== undefined) {
     await direct.close();
-    throw new Failure(EXIT.problem, `${tooOldText(old.name)}, and use its command until then`);
+    throw new Failure(EXIT.problem, tooOldForCommand(old.name));
   }
   const inOrder = [seed, ...seeds.filter((other) => other !== seed)] as const;
   const forwarded = await throughSeed(direct, inOrder, nodes);
@@ -229,11 +229,16 @@ async function tryWires(
       errors.push(error);
       if (wire === wires.at(-1) && wasRefused()) await client.explainRefusals(seed);
       await clients.close(client);
-      // Another wire format would not help if nothing is listening, or if the member got as far as the key.
-      if (error.code === 'ERR_DIAL_FAILED' || isKeyRefused(error)) break;
+      // Another wire format would not help if nothing is listening, the member is too old, or it got as far as the key.
+      if (['ERR_DIAL_FAILED', 'ERR_MEMBER_TOO_OLD'].includes(error.code) || isKeyRefused(error))
+        break;
     }
   }
   return explain(seed, errors, secrets);
+}
+
+function tooOldForCommand(member: string): string {
+  return `${tooOldText(member)}, and use its command until then`;
 }
 
 function isKeyRefused({ code, fields }: GossipError): boolean {
@@ -253,6 +258,7 @@ function explain(seed: Address, all: readonly GossipError[], { keys, label }: Se
     );
   if (has('ERR_DIAL_FAILED'))
     return `${where}: ${NOBODY_LISTENS}; name a member with --seed HOST:PORT`;
+  if (has('ERR_MEMBER_TOO_OLD')) return tooOldForCommand(where);
   if (has('ERR_LABEL_MISMATCH')) {
     const theirs = label === '' ? 'a label' : `a label other than ${JSON.stringify(label)}`;
     return `${where}: the cluster has ${theirs}: give it with --label TEXT`;

@@ -61,7 +61,7 @@ for (const release of RELEASES) {
     async () => {
       const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
         release,
-        'memberlist/index.js',
+        'cluster/public.js',
       );
       const cluster = new MemberCluster();
       const members: Memberlist[] = [];

@@ -63,7 +63,7 @@ slow(
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
       LAST_RELEASE,
-      'memberlist/index.js',
+      'cluster/public.js',
     );
     const cluster = new KeyCluster();
     const files = new MemoryFiles();

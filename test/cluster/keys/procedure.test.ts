@@ -258,7 +258,7 @@ slow(
   async () => {
     const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
       LAST_RELEASE,
-      'memberlist/index.js',
+      'cluster/public.js',
     );
     const service = await Service.start('environment beside a key file', [OLD]);
     const { cluster } = service;

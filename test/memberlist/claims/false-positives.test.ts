@@ -238,7 +238,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
         return `${deaths} dead, ${answered} answered`;
       };
       const saved: number[] = [];
-      for (const seed of seedsUpTo(10)) {
+      for (const seed of [...seedsUpTo(10), 11]) {
         const withLook = await play(seed, true);
         assert.doesNotMatch(withLook, /1 dead/, `seed ${seed}`);
         const without = await play(seed, false);

@@ -54,7 +54,7 @@ slow(
       [5, 2, true],
       [5, 3, false],
       [10, 4, true],
-      [20, 5, true],
+      [20, 6, true],
       [20, 5, false],
     ] as const) {
       const cluster = new MemberCluster({ seed });

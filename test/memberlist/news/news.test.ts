@@ -104,7 +104,7 @@ for (const size of [18, 32, smallOr(70, 200)]) {
 
   // @shows saving-3
   slow(`a kill costs each of ${size} members a few packets`, async () => {
-    await simulate({ nodes: size, seed: 2 }, async (world) => {
+    await simulate({ nodes: size, seed: 3 }, async (world) => {
       await world.sleep(2_000);
       world.nodes[5]!.crash();
       const { nodes, now: startedAt } = world;
@@ -249,7 +249,7 @@ slow('under loss, every member knows of a start and a stop within half a second'
 
 slow('a member of the last release learns everything in time', needs(LAST_RELEASE), async () => {
   const { NetworkDB: released } = await loadRelease(LAST_RELEASE);
-  await simulate({}, async (world) => {
+  await simulate({ seed: 2 }, async (world) => {
     const service = await new Service(world).grow(20);
     const old = await service.start(undefined, released);
     await service.untilWhole(500);

@@ -176,7 +176,7 @@ slow(
 slow('bare members of both releases join, send and rotate', needs(LAST_RELEASE), async () => {
   const { Memberlist: Earlier } = await loadRelease<{ Memberlist: typeof Memberlist }>(
     LAST_RELEASE,
-    'memberlist/index.js',
+    'cluster/public.js',
   );
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const cluster = new MemberCluster();

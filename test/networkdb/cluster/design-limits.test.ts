@@ -97,9 +97,7 @@ slow(
     const longestMs = { plain: 0, crossed: 0 };
     for (const [seed, kind] of [
       [4, 'plain'],
-      [4, 'crossed'],
-      [7, 'crossed'],
-      [8, 'crossed'],
+      ...[1, 2, 3, 4, 5, 6, 7, 8].map((it) => [it, 'crossed'] as const),
     ] as const) {
       await simulate({ ...options, seed }, async (world) => {
         const [writer, frozen] = await joinAll(world);

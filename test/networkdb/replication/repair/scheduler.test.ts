@@ -265,7 +265,9 @@ slow('a joiner receives one copy of the tables, plus the ranges that the copy la
     const cluster = new FakeCluster({ ...NO_LINKS, tables: { bulkSyncIntervalMs: false } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
     for (const { engine, localName } of nodes) {
-      for (let i = 0; i < 200; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
+      // Up to 16 KiB of a member's entries are sent again, without a comparison.
+      const value = encode('x'.repeat(100));
+      for (let i = 0; i < 200; i += 1) engine.writer.set(at(`${localName}${i}`), value);
       engine.writer.set({ ...at(localName), keyspace: asKeyspace('prod\0') }, encode('lasting'));
     }
     cluster.clock.runFor(5_000);

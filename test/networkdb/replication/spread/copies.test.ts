@@ -209,18 +209,23 @@ slow('a member that is behind fetches the rest soon after its writer has crashed
 slow(
   'a burst that blocks its writer goes once to each member, with latency and slight loss',
   async () => {
-    await withMembers(4, async (world, members) => {
-      const [writer, , linked] = members;
-      world.setLinks({ latencyMs: 20, lossRate: 0.01 });
-      linked.table.set('opens a link', VALUE);
-      await world.sleep(2_000);
-      fill(writer.table, 3_000);
-      const flushed = writer.network.flush();
-      writer.node.pause(2_000);
-      await flushed;
-      await world.sleep(3_000);
-      // The first eight writes of a burst count as occasional, and also go in packets.
-      atMost(extraCopies(members, 1 + 3_000), 8 * 3, 'extra copies');
-    });
+    await withMembers(
+      4,
+      async (world, members) => {
+        const [writer, , linked] = members;
+        world.setLinks({ latencyMs: 20, lossRate: 0.01 });
+        linked.table.set('opens a link', VALUE);
+        await world.sleep(2_000);
+        fill(writer.table, 3_000);
+        const flushed = writer.network.flush();
+        writer.node.pause(2_000);
+        await flushed;
+        await world.sleep(3_000);
+        // The first eight writes of a burst count as occasional, and also go in packets.
+        atMost(extraCopies(members, 1 + 3_000), 8 * 3, 'extra copies');
+      },
+      {},
+      2,
+    );
   },
 );

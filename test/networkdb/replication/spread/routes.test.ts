@@ -239,25 +239,15 @@ function burst(write: (key: string) => void): void {
   for (let at = 0; at < 70; at += 1) write(`${at}`);
 }
 
-slow(
-  'a burst of own writes takes the links that work, or the chain of relays, or else stays in packets',
-  () => {
-    const [current, older, cutOff] = [
-      new BareRouter({}, ['a']),
-      new BareRouter(),
-      new BareRouter(),
-    ];
-    current.links.unreachable.add('a');
-    older.add(['a'], GO);
-    cutOff.add(['a'], GO);
-    Object.assign(cutOff.router.streams, { hasFailed: () => true });
-    const ways = [current, older, cutOff].map((node) => {
-      burst((key) => node.set(key, 1_000));
-      return node.waysOf('0');
-    });
-    assert.deepEqual(ways, [['stream a'], ['stream a'], ['packets']]);
-  },
-);
+slow('a burst of own writes takes streams to members without a link that works', () => {
+  const [current, older] = [new BareRouter({}, ['a']), new BareRouter()];
+  current.links.unreachable.add('a');
+  older.add(['a'], GO);
+  for (const node of [current, older]) {
+    burst((key) => node.set(key, 1_000));
+    assert.deepEqual(node.waysOf('0'), ['stream a']);
+  }
+});
 
 test("with route 'gossip' a burst stays in packets", () => {
   const node = new BareRouter({ route: 'gossip' }, ['a']);

@@ -154,15 +154,13 @@ slow('a newer write replaces one that is still queued', () => {
   killAll(nodes);
 });
 
-slow('a burst reaches every member of Go, and nobody sends it more than twice', () => {
+slow('a burst reaches every member of Go, and its writer sends it once to each', () => {
   const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   for (let i = 0; i < 500; i += 1) nodes[0]?.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(2_000);
-  for (const node of nodes) {
-    assert.equal(entries(node), 500, node.localName);
-    atMost(sent([node]), 2 * 500, `copies from ${node.localName}`);
-  }
+  for (const node of nodes) assert.equal(entries(node), 500, node.localName);
+  atMost(sent(nodes.slice(0, 1)), 500 * (nodes.length - 1), 'copies from the writer');
   killAll(nodes);
 });
 
@@ -187,7 +185,7 @@ slow('entries that leave their writer only by bulk sync reach every member of Go
   killAll(nodes);
 });
 
-slow('streams skip unreachable members', () => {
+slow('a burst reaches the members of Go, by packet where streams fail', () => {
   const cluster = new FakeCluster({ features: 'go', tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
@@ -206,10 +204,7 @@ slow('streams skip unreachable members', () => {
   };
   for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(2_000);
-  for (const node of nodes) {
-    const isReachable = !['b', 'f'].includes(node.localName);
-    assert.equal(entries(node), isReachable ? 500 : 0, node.localName);
-  }
+  for (const node of nodes) assert.equal(entries(node), 500, node.localName);
   assert.ok(failures > 0);
   killAll(nodes);
 });

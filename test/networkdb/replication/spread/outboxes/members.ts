@@ -30,8 +30,9 @@ export async function withMembers(
   count: number,
   run: (world: World, members: [Member, Member, Member, ...Member[]]) => Promise<void>,
   config: NetworkDBOptions = {},
+  seed = 1,
 ): Promise<void> {
-  await simulate({ seed: 1, nodes: count, config }, async (world) => {
+  await simulate({ seed, nodes: count, config }, async (world) => {
     const members = await Promise.all(world.nodes.map(memberOf));
     await world.sleep(3_000);
     await run(world, members as [Member, Member, Member]);
