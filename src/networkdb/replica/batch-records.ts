@@ -1,11 +1,12 @@
+import { NO_HISTORY } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { isBatchRecord, RECORD_MS } from '../store/batches.ts';
-import { DeadlineQueue } from '../store/deadlines.ts';
-import type { EntryLocation, StoredEntry, TimedEntry, Tombstone } from '../store/entry.ts';
+import { deadlineOf, DeadlineQueue } from '../store/deadlines.ts';
+import type { EntryLocation, EntryVersion, StoredEntry, TimedEntry, Tombstone } from '../store/entry.ts';
 import { isTimed } from '../store/entry.ts';
 import { compareText } from '../store/text-order.ts';
 import { networkOf } from '../store/keyspaces.ts';
-import { locationKey, tally } from '../store/map-keys.ts';
+import { locationKey } from '../store/map-keys.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { Expiry } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
@@ -37,6 +38,8 @@ interface Batch {
   readonly record: TimedEntry;
   readonly keys: readonly WrittenKey[];
   readonly bytes: number;
+  /** The bytes of its network's records. */
+  readonly total: { bytes: number };
   /** When it ends, on the monotonic clock. */
   readonly deadline: number;
   index: number;
@@ -73,7 +76,7 @@ export class BatchRecords {
   readonly #batches = new Map<StoredEntry, Batch>();
   readonly #queue = new DeadlineQueue<Batch>();
   readonly #keys = new Map<string, WrittenKey>();
-  readonly #bytesByNetwork = new Map<string, number>();
+  readonly #totals = new Map<string, Batch['total']>();
   #timer: Timer | null = null;
 
   constructor(state: Context, ends: RecordEnds) {
@@ -88,7 +91,7 @@ export class BatchRecords {
   /** The memory that the records of some networks take. */
   bytesOf(isCounted: (network: string) => boolean): number {
     let total = 0;
-    for (const [network, bytes] of this.#bytesByNetwork) if (isCounted(network)) total += bytes;
+    for (const [network, { bytes }] of this.#totals) if (isCounted(network)) total += bytes;
     return total;
   }
 
@@ -108,7 +111,8 @@ export class BatchRecords {
       (sum, { key }) => sum + WRITE_BYTES + key.length,
       RECORD_BYTES + record.valueBytes,
     );
-    const batch = { record, keys, bytes, deadline: clock.now() + lifeMs, index: -1 };
+    const total = this.#totals.getOrInsert(networkOf(record.keyspace), { bytes: 0 });
+    const batch = { record, keys, bytes, total, deadline: clock.now() + lifeMs, index: -1 };
     for (const write of writes) keys.push(this.#noteKey(locationKey(write), batch));
     this.#batches.set(record, batch);
     this.#queue.add(batch);
@@ -117,11 +121,12 @@ export class BatchRecords {
     this.#makeRoom();
   }
 
-  /** Lets go of the records of a network whose entries are being dropped. */
+  /**
+   * Stops counting the records of a network whose entries are being dropped. They live on, because a hand-over may
+   * still be sending them.
+   */
   forget(network: string): void {
-    if (!this.#bytesByNetwork.has(network)) return;
-    for (const batch of this.#batches.values())
-      if (networkOf(batch.record.keyspace) === network) this.#release(batch);
+    this.#totals.delete(network);
   }
 
   /** The whole seconds that a record has left. 0 if it has ended. */
@@ -130,28 +135,47 @@ export class BatchRecords {
     return Math.max(0, Math.floor((deadline - this.#state.clock.now()) / 1_000));
   }
 
+  /**
+   * Returns an entry as the tables file has it. A record's deadline is by its writer's clock, so its line has the date
+   * at which it ends by ours. That takes the place of `outlasts`, which means nothing unless it is after the deadline.
+   */
+  asSaved(entry: StoredEntry): EntryLocation & EntryVersion {
+    if (!isTimed(entry) || !isBatchRecord(entry)) return entry;
+    const { keyspace, table, key, time, owner, value, deadline } = entry;
+    const endsAt = this.#state.expiry.now() + 1_000 * this.secondsLeft(entry);
+    const history = { ...NO_HISTORY, outlasts: Math.min(endsAt, deadline) };
+    return { keyspace, table, key, time, owner, isDeleted: false, value, history, serial: 0 };
+  }
+
+  /** How long a record from the tables file has left. None, if the date must have been set back since. */
+  savedLeftMs({ history, value }: EntryVersion): number {
+    const leftMs = (history.outlasts || deadlineOf(value)) - this.#state.expiry.now();
+    return leftMs > RECORD_MS ? 0 : leftMs;
+  }
+
   /** The record without which no member may take an entry, if there is one. */
   recordOf(entry: StoredEntry): StoredEntry | undefined {
     if (this.isEmpty) return undefined;
     const batch = this.#keys.get(locationKey(entry))?.newest;
     if (batch?.record.time !== entry.time || batch.record.owner !== entry.owner) return undefined;
     const isYoung = batch.deadline - this.#state.clock.now() > UNMARKED_MS;
-    return isYoung && batch.record.page !== null ? batch.record : undefined;
+    // An entry that was dropped together with its record is sent from a snapshot, which has both.
+    const canSend = batch.record.page !== null || entry.group.state === 'gone';
+    return isYoung && canSend ? batch.record : undefined;
   }
 
   /**
-   * Prepares entries for a transfer that gives up when one is refused. It adds the records that they need, and moves
-   * all records to the end from which the caller sends.
+   * Prepares entries for a transfer that sends the last first, and gives up when one is refused. It adds the records
+   * that they need, and moves all records to the end.
    */
-  withRecords(entries: StoredEntry[], place: 'first' | 'last'): StoredEntry[] {
+  withRecords(entries: StoredEntry[]): StoredEntry[] {
     const records = new Set<StoredEntry>();
     for (const entry of entries) {
       const record = isBatchRecord(entry) ? entry : this.recordOf(entry);
       if (record !== undefined) records.add(record);
     }
     if (records.size === 0) return entries;
-    const others = entries.filter((entry) => !isBatchRecord(entry));
-    return place === 'first' ? [...records, ...others] : [...others, ...records];
+    return [...entries.filter((entry) => !isBatchRecord(entry)), ...records];
   }
 
   /** Whether a live record writes a key, whose tombstone must therefore stay. */
@@ -178,9 +202,11 @@ export class BatchRecords {
     return key;
   }
 
-  #count({ bytes, record }: Batch, sign: 1 | -1): void {
+  #count({ bytes, record, total }: Batch, sign: 1 | -1): void {
     this.bytes += sign * bytes;
-    tally(this.#bytesByNetwork, networkOf(record.keyspace), sign * bytes);
+    total.bytes += sign * bytes;
+    const network = networkOf(record.keyspace);
+    if (this.#totals.get(network)?.bytes === 0) this.#totals.delete(network);
   }
 
   #makeRoom(): void {
@@ -212,10 +238,6 @@ export class BatchRecords {
 
   #end(batch: Batch): void {
     if (batch.record.page !== null) this.#ends.expire(batch.record);
-    this.#release(batch);
-  }
-
-  #release(batch: Batch): void {
     this.#batches.delete(batch.record);
     this.#queue.delete(batch);
     this.#count(batch, -1);

@@ -119,10 +119,10 @@ slow(
       const restarted = await startOn(world, files.get('/tables'));
       assert.deepEqual(
         [writer, joiner, restarted].map((it) => recordBytes(it) > 0),
-        [true, true, false],
+        [true, true, true],
       );
       await world.sleep(MINUTE_MS + 1);
-      assert.deepEqual([writer, joiner].map(recordBytes), [0, 0]);
+      assert.deepEqual([writer, joiner, restarted].map(recordBytes), [0, 0, 0]);
 
       // Its stub is the same for all, whatever their dates, so nobody repairs for ever.
       const late = await world.spawn();
@@ -148,6 +148,19 @@ slow('a member that cannot get a record takes its writes singly after ten minute
     await world.sleep(10 * MINUTE_MS - 1);
     assert.equal(there.tables().size, 0);
     await world.until(() => there.tables().size === 2, { withinMs: 2 * MINUTE_MS });
+  });
+});
+
+// @shows batches-6
+test('a full member whose clock is far ahead does not confirm a batch that it has refused', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    await world.spawn({ dateOffsetMs: 120 * MINUTE_MS, config: { limits: { maxEntries: 2 } } });
+    const [here, full] = await joinAll(world);
+    setPair(here, 'a');
+    await here.flush();
+    setPair(here, 'b');
+    await assert.rejects(here.flush({ timeoutMs: 2_000 }), { code: 'ERR_TIMEOUT' });
+    assert.deepEqual(pairAt(full, 'b'), [undefined, undefined]);
   });
 });
 

@@ -2,19 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Network } from '../../../src/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { programOf, TODAY } from '../../../testkit/released-program.ts';
 import { hasRelease } from '../../../testkit/released.ts';
 import { slow } from '../../support/slow.ts';
-import { joinAll, lasting, pairAt, recordBytes, setPair } from './scene.ts';
-
-/** Writes a batch whose entries take several items of a link. */
-function setMany(network: Network, count: number): void {
-  network.batch(() => {
-    for (let at = 0; at < count; at += 1) lasting(network, 'usage').set(`${at}`, 'x'.repeat(1_000));
-  });
-}
+import { joinAll, lasting, MINUTE_MS, pairAt, recordBytes, setPair } from './scene.ts';
 
 // @shows batches-2
 test('a member that refuses a record takes none of its writes from a repair', async () => {
@@ -64,30 +56,38 @@ test('a flush of one table waits for the batches that write to it', async () => 
   });
 });
 
-for (const end of ['leave', 'stop'] as const)
-  slow(`a ${end} hands a large batch over to a member that has missed it`, async () => {
-    const config = { tables: { oversize: 'bulk-only' } } as const;
-    await simulate({ nodes: 2, config }, async (world) => {
-      const [here, there] = await joinAll(world);
-      const warnings: string[] = [];
-      world.node('n1').db.on('warning', ({ code }) => warnings.push(code));
-      setMany(here, 600);
-      if (end === 'leave') here.leave();
-      await world.node('n1').stop();
-      assert.deepEqual([lasting(there, 'usage').size, warnings], [600, []]);
+for (const end of ['leave', 'forget', 'stop'] as const)
+  for (const ttlMs of [undefined, MINUTE_MS])
+    slow(`a ${end} hands a large batch over whole to a member that has missed it (ttlMs ${ttlMs})`, async () => {
+      const config = { tables: { oversize: 'bulk-only' } } as const;
+      await simulate({ nodes: 2, config }, async (world) => {
+        const [here, there] = await joinAll(world);
+        const [ours, theirs] = [lasting(here, 'usage', ttlMs), lasting(there, 'usage', ttlMs)];
+        const sizes = new Set<number>();
+        theirs.subscribe(() => sizes.add(theirs.size));
+        const warnings: string[] = [];
+        world.node('n1').db.on('warning', ({ code }) => warnings.push(code));
+        // Even the list of their keys takes several items of a link.
+        here.batch(() => {
+          for (let at = 0; at < 2_000; at += 1) ours.set(`${at}`.padEnd(400), 1);
+        });
+        if (end === 'stop') await world.node('n1').stop();
+        else here.leave({ forget: end === 'forget' });
+        await world.sleep(3_000);
+        assert.deepEqual([[...sizes], warnings], [[2_000], []]);
+      });
     });
-  });
 
-test('a flush carries a batch to a member without TCP', async () => {
+test('a flush gets small batches to a member without TCP', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [here, there] = await joinAll(world);
     world.cut('n1', 'n2');
-    setPair(here, 'a');
+    for (let at = 0; at < 30; at += 1) setPair(here, `${at}`, 'x'.repeat(300));
     await world.sleep(1_500);
     world.heal();
     world.cut('n1', 'n2', 'both', 'streams');
     await here.flush({ timeoutMs: 10_000 });
-    assert.deepEqual(pairAt(there, 'a'), [1, 1]);
+    assert.deepEqual(Object.fromEntries(there.tables()), { accounts: 30, keys: 30 });
   });
 });
 
@@ -128,6 +128,26 @@ test("a member ends its oldest records early if its peers' batches far exceed it
     assert.equal(lasting(there, 'keys').size, 20);
     assert.ok(recordBytes(small) <= 4_000);
     assert.match(warnings.join(), /maxBatchBytes.*end early/);
+  });
+});
+
+// @shows batches-4
+slow("a stream of batches uses none of a keeper's room, nor its room for batches", async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const limits = { maxKeptBytes: 5_000, maxEntries: 20, maxBytes: 40_000, maxBatchBytes: 90_000 };
+    const keeper = await world.spawn({ config: { limits } });
+    const here = await world.node('n1').db.joinNetwork('api');
+    for (let at = 0; at < 200; at += 1) {
+      setPair(here, 'hot', `${at}`.padEnd(200));
+      await world.sleep(100);
+    }
+    assert.deepEqual((await here.flush()).holders, [keeper.name]);
+    assert.equal(keeper.db.stats().tables.kept.entries, 2);
+    setPair(await keeper.db.joinNetwork('own'), 'a');
+
+    world.node('n1').crash();
+    const next = await (await world.spawn({ join: [keeper.host] })).db.joinNetwork('api');
+    assert.deepEqual(pairAt(next, 'hot'), Array(2).fill('199'.padEnd(200)));
   });
 });
 

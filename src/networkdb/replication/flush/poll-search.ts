@@ -93,9 +93,8 @@ export class PollSearch {
       const narrowing = narrow(differing, this.#terms.includes, { ranges, entries });
       yield* wait((done) => this.#state.slices.start(narrowing, done));
       const lacking = yield* this.#differing(entries, (it) => this.#claimOfKey(it, false));
-      const carried = lacking && this.#state.replica.batches.withRecords(lacking, 'first');
       const refused =
-        carried && (yield* this.#differing(carried, (it) => this.#claimOfKey(it, true)));
+        lacking && (yield* this.#differing(lacking, (it) => this.#claimOfKey(it, true)));
       if (refused?.length !== 0) return false;
     }
     return true;
