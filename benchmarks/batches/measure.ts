@@ -20,7 +20,11 @@ const WRITES_PER_FLUSH = 30;
 const cpuMs = ({ user, system } = process.threadCpuUsage()): number => (user + system) / 1_000;
 
 /** @param size - the writes in one change */
-export async function measure(side: string, size: number, writes = WRITES): Promise<Record<keyof typeof FIGURES, number>> {
+export async function measure(
+  side: string,
+  size: number,
+  writes = WRITES,
+): Promise<Record<keyof typeof FIGURES, number>> {
   const sent = noneSent();
   const members = [await startMember(0, { sent }), await startMember(1, { sent })] as const;
   await join(members[1], members[0].port);
@@ -42,7 +46,7 @@ export async function measure(side: string, size: number, writes = WRITES): Prom
   let watcher: NodeJS.Timeout | undefined;
   const writeUpTo = async (total: number): Promise<void> => {
     while (count < total) {
-      for (const end = count + WRITES_PER_FLUSH; count < end; ) {
+      for (const end = count + WRITES_PER_FLUSH; count < end;) {
         if (side === 'batch()') here.batch(change);
         else change();
       }
@@ -58,7 +62,10 @@ export async function measure(side: string, size: number, writes = WRITES): Prom
     await writeUpTo(writes);
     clearTimeout(watcher);
     watchTurns();
-    const arrived = there.tables().values().reduce((sum, entries) => sum + entries, 0);
+    const arrived = there
+      .tables()
+      .values()
+      .reduce((sum, entries) => sum + entries, 0);
     if (arrived !== count) throw new Error(`${arrived} of ${count} writes have arrived`);
     const measured = count - before.count;
     const bytes = (sent.packetBytes + sent.streamBytes - before.bytes) / measured;

@@ -27,7 +27,7 @@ export const EVENTS = [
 export type Event = (typeof EVENTS)[number];
 
 const STEPS = 10;
-const OUTLASTS_EVERY = 8;
+const OUTLASTS_EVERY = 15;
 
 /** The drawn loss is up to a quarter. At that rate members fail by chance, and few flushes are confirmed. */
 const LOSS_SHARE = 0.3;

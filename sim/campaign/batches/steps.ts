@@ -13,7 +13,9 @@ const SHAPES = [
   [1, 10],
   [2, 900],
   [20, 10],
-  [4, 30_000],
+  [1, 10],
+  [2, 10],
+  [3, 8_000],
 ] as const;
 
 /** How long the batches travel before the event. A disk saves unflushed changes after half a second. */
@@ -148,7 +150,9 @@ const ACTS: Record<Event, (cluster: Cluster, machine: Machine) => Promise<void> 
   partition(cluster, machine) {
     cluster.count('batches: partitions');
     cluster.cutOff = [...new Set([machine, cluster.oneOf(cluster.machines)])];
-    cluster.world.partition([cluster.cutOff.map(({ host }) => host)]);
+    // Without TCP, repairs bring the small writes of a batch, but not a large record.
+    const mode = cluster.oneOf(['all', 'streams'] as const);
+    cluster.world.partition([cluster.cutOff.map(({ host }) => host)], mode);
   },
 
   async heal(cluster) {

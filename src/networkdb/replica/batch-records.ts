@@ -2,7 +2,13 @@ import { NO_HISTORY } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { isBatchRecord, RECORD_MS } from '../store/batches.ts';
 import { deadlineOf, DeadlineQueue } from '../store/deadlines.ts';
-import type { EntryLocation, EntryVersion, StoredEntry, TimedEntry, Tombstone } from '../store/entry.ts';
+import type {
+  EntryLocation,
+  EntryVersion,
+  StoredEntry,
+  TimedEntry,
+  Tombstone,
+} from '../store/entry.ts';
 import { isTimed } from '../store/entry.ts';
 import { compareText } from '../store/text-order.ts';
 import { networkOf } from '../store/keyspaces.ts';

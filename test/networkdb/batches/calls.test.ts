@@ -184,7 +184,10 @@ test('the records are in no list, count or watch, and their table cannot be open
     void watch();
     await world.sleep(100);
     const { bytes, entries, largestTables, limits, networks } = db.stats().tables;
-    assert.deepEqual([bytes, entries, limits.maxEntries.used, networks['api']?.entries], [4, 2, 2, 2]);
+    assert.deepEqual(
+      [bytes, entries, limits.maxEntries.used, networks['api']?.entries],
+      [4, 2, 2, 2],
+    );
     assert.deepEqual(largestTables.map(({ table }) => table).sort(), ['accounts', 'keys']);
     assert.deepEqual([...there.tables().keys()], ['accounts', 'keys']);
     assert.deepEqual(tables, ['accounts', 'keys', 'accounts', 'keys']);

@@ -58,25 +58,28 @@ test('a flush of one table waits for the batches that write to it', async () => 
 
 for (const end of ['leave', 'forget', 'stop'] as const)
   for (const ttlMs of [undefined, MINUTE_MS])
-    slow(`a ${end} hands a large batch over whole to a member that has missed it (ttlMs ${ttlMs})`, async () => {
-      const config = { tables: { oversize: 'bulk-only' } } as const;
-      await simulate({ nodes: 2, config }, async (world) => {
-        const [here, there] = await joinAll(world);
-        const [ours, theirs] = [lasting(here, 'usage', ttlMs), lasting(there, 'usage', ttlMs)];
-        const sizes = new Set<number>();
-        theirs.subscribe(() => sizes.add(theirs.size));
-        const warnings: string[] = [];
-        world.node('n1').db.on('warning', ({ code }) => warnings.push(code));
-        // Even the list of their keys takes several items of a link.
-        here.batch(() => {
-          for (let at = 0; at < 2_000; at += 1) ours.set(`${at}`.padEnd(400), 1);
+    slow(
+      `a ${end} hands a large batch over whole to a member that has missed it (ttlMs ${ttlMs})`,
+      async () => {
+        const config = { tables: { oversize: 'bulk-only' } } as const;
+        await simulate({ nodes: 2, config }, async (world) => {
+          const [here, there] = await joinAll(world);
+          const [ours, theirs] = [lasting(here, 'usage', ttlMs), lasting(there, 'usage', ttlMs)];
+          const sizes = new Set<number>();
+          theirs.subscribe(() => sizes.add(theirs.size));
+          const warnings: string[] = [];
+          world.node('n1').db.on('warning', ({ code }) => warnings.push(code));
+          // Even the list of their keys takes several items of a link.
+          here.batch(() => {
+            for (let at = 0; at < 2_000; at += 1) ours.set(`${at}`.padEnd(400), 1);
+          });
+          if (end === 'stop') await world.node('n1').stop();
+          else here.leave({ forget: end === 'forget' });
+          await world.sleep(3_000);
+          assert.deepEqual([[...sizes], warnings], [[2_000], []]);
         });
-        if (end === 'stop') await world.node('n1').stop();
-        else here.leave({ forget: end === 'forget' });
-        await world.sleep(3_000);
-        assert.deepEqual([[...sizes], warnings], [[2_000], []]);
-      });
-    });
+      },
+    );
 
 test('a flush gets small batches to a member without TCP', async () => {
   await simulate({ nodes: 2 }, async (world) => {
