@@ -9,6 +9,7 @@ import { FULL_PROMISES } from './full/cluster.ts';
 import { KEY_PROMISES } from './keys/episodes.ts';
 import { LARGE_PROMISES } from './large/cluster.ts';
 import { DUTIES } from './liveness/bounds.ts';
+import { MACHINE_PROMISES } from './machines/site.ts';
 import { RULES } from './promises/index.ts';
 import type { Fault, Plan, Variant } from './run/settings.ts';
 import { planOf, reduced } from './run/plan.ts';
@@ -112,6 +113,7 @@ function variantOf(values: CommandValues): Variant {
     keys,
     large,
     liveness,
+    machines,
     mixed,
     old,
     release,
@@ -134,6 +136,7 @@ function variantOf(values: CommandValues): Variant {
     endings,
     rollouts,
     full,
+    machines,
     keys,
     batches,
     mixed,
@@ -153,6 +156,7 @@ function variantOf(values: CommandValues): Variant {
     ...(rollouts === true && { isAllRollouts: true }),
     ...(batches === true && { isAllBatches: true }),
     ...(full === true && { isAllFull: true }),
+    ...(machines === true && { isAllMachines: true }),
     ...(keys === true && { isAllKeys: true }),
     ...(large === true && { isAllLarge: true }),
     ...(liveness === true && { isLiveness: true }),
@@ -174,6 +178,7 @@ function variantOf(values: CommandValues): Variant {
               ...ROLLOUT_PROMISES,
               ...DEAD_END_PROMISES,
               ...FULL_PROMISES,
+              ...MACHINE_PROMISES,
               ...KEY_PROMISES,
               ...BATCH_PROMISES,
             ]),

@@ -22,6 +22,7 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
   if (settings.variant.isAllEndings === true) parts.push('--endings');
   if (settings.variant.isAllRollouts === true) parts.push('--rollouts');
   if (settings.variant.isAllFull === true) parts.push('--full');
+  if (settings.variant.isAllMachines === true) parts.push('--machines');
   if (settings.variant.isAllKeys === true) parts.push('--keys');
   if (settings.variant.isAllBatches === true) parts.push('--batches');
   if (isLiveness) parts.push('--liveness');

@@ -5,7 +5,7 @@ import type { Outcome, RunOptions } from './outcome.ts';
 import type { Program } from '../../../testkit/released-program.ts';
 import type { Settings } from './settings.ts';
 
-/* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/`, `tenants/`, `endings/`, `full/`, `keys/`, `batches/` and `liveness/`. */
+/* Runs the kinds of seed that check their own promises: `old/`, `host/`, `turnover/`, `shop/`, `tenants/`, `endings/`, `full/`, `machines/`, `keys/`, `batches/` and `liveness/`. */
 
 const TRACE_LINES = 60;
 

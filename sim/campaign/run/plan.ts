@@ -8,6 +8,7 @@ import { hostPlanOf } from '../host/plan.ts';
 import { isLargeSeed, largePlanOf } from '../large/plan.ts';
 import { NOT_IN_LIVENESS, shortened, withLiveness } from '../liveness/plan.ts';
 import { oldPlanOf } from '../long-running/plan.ts';
+import { isMachinesSeed, machinesPlanOf } from '../machines/plan.ts';
 import { featureOf, isAct } from '../service/acts.ts';
 import { FEATURES, ADDED_FEATURES } from '../service/caller.ts';
 import { shopPlanOf } from '../shop/plan.ts';
@@ -137,6 +138,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   if (variant.isAllRollouts === true) return rolloutsPlanOf(settings, below);
   if (variant.isAllFull === true) return fullPlanOf(settings, below);
   if (variant.isAllBatches === true) return batchesPlanOf(settings, below);
+  if (variant.isAllMachines === true) return machinesPlanOf(settings, below);
   if (variant.isAllKeys === true) return keysPlanOf(settings, below);
   const isOld = variant.releases === 'today' && seed % OLD_EVERY === FIRST_OLD_SEED;
   if (isOld || variant.isAllOld === true) return oldPlanOf(settings, below, faultOf);
@@ -146,6 +148,7 @@ export function planOf(seed: number, variant: Variant = PLAIN): Plan {
     return turnoverPlanOf(settings, below, faultOf);
   if (variant.releases === 'today' && isEndingsSeed(seed)) return endingsPlanOf(settings, below);
   if (variant.releases === 'today' && isFullSeed(seed)) return fullPlanOf(settings, below);
+  if (variant.releases === 'today' && isMachinesSeed(seed)) return machinesPlanOf(settings, below);
   if (isKeysSeed(seed)) return keysPlanOf(settings, below);
   const isUniform = variant.releases !== 'mixed';
   if (isUniform && seed % SHOP_EVERY === FIRST_SHOP_SEED)

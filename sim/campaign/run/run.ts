@@ -2,6 +2,7 @@ import { CheckError, simulate } from '../../../src/simulator/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
 import { runBatches } from '../batches/run.ts';
 import { runEndings } from '../endings/run.ts';
+import { runMachines } from '../machines/run.ts';
 import { runKeys } from '../keys/run.ts';
 import { runFull } from '../full/run.ts';
 import { runSharedHost } from '../host/run.ts';
@@ -47,6 +48,7 @@ export async function run(plan: Plan, o: RunOptions = {}): Promise<Outcome> {
   if (settings.isRollouts === true) return runRollouts(plan, o);
   if (settings.isFull === true) return runFull(plan, o);
   if (settings.batches !== undefined) return runBatches(plan, o);
+  if (settings.isMachines === true) return runMachines(plan, o);
   if (settings.isKeys === true) return runKeys(plan, o);
   if (settings.shop !== undefined) return runShop(plan, o);
   if (settings.tenants !== undefined) return runTenants(plan, settings.tenants, o);

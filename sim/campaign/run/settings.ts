@@ -69,6 +69,8 @@ export interface Variant {
   readonly isAllRollouts?: boolean;
   /** Whether every seed takes clusters to their limits (`full/plan.ts`). */
   readonly isAllFull?: boolean;
+  /** Whether every seed has pods on machines, which meet each fault of the manual (`machines/plan.ts`). */
+  readonly isAllMachines?: boolean;
   /** Whether every seed changes its key again and again (`keys/plan.ts`). */
   readonly isAllKeys?: boolean;
   /** Whether every seed writes batches under faults (`batches/plan.ts`). */
@@ -98,6 +100,8 @@ export interface Settings {
   readonly isRollouts?: true;
   /** Whether the run takes clusters to their limits (`full/plan.ts`). It uses few of the other settings. */
   readonly isFull?: true;
+  /** Whether the run has pods on machines (`machines/plan.ts`). It uses few of the other settings. */
+  readonly isMachines?: true;
   /** Whether the run changes its key again and again (`keys/plan.ts`). It uses few of the other settings. */
   readonly isKeys?: true;
   /** How the nodes and session stores are tuned, if the run is a shop (`shop/plan.ts`). It uses few of the other settings. */
