@@ -21,7 +21,7 @@ export const costs: Command = {
   summary: 'bytes, sends and time of everyday events: none may exceed its record by over a quarter',
   help: `  --write      renew ${RECORD_FILE}
   --compare    compare with the last release instead, also in clusters that are mixed with it; only reports
-  --only NAME  play one series of events: ${SERIES_NAMES}
+  --only NAME  play the series whose names start so: ${SERIES_NAMES}
   --seeds N    take the median of N seeds, default 3
   --seed S     first seed, default 1
 `,
@@ -74,7 +74,7 @@ async function play(releases: readonly Release[], values: CommandValues): Promis
   const first = numberOf(values, 'seed', 1, { min: 0, max: 1_000_000 });
   const seeds = numberOf(values, 'seeds', 3, { min: 1, max: 100 });
   const { only } = values;
-  const chosen = Object.entries(SERIES).filter(([name]) => only === undefined || name === only);
+  const chosen = Object.entries(SERIES).filter(([name]) => only === undefined || name.startsWith(String(only)));
   if (chosen.length === 0)
     throw new UsageError(`--only accepts ${SERIES_NAMES}, not '${String(only)}'`);
   const programs = await Promise.all(releases.map(programOf));

@@ -120,9 +120,9 @@ export class MeteredCluster {
 
 /** Events that happen to one cluster, one after the other. */
 export interface Series {
-  /** What the two sizes count. */
+  /** What the sizes count. */
   readonly unit: string;
-  readonly sizes: readonly [number, number];
+  readonly sizes: readonly number[];
   readonly config?: NetworkDBOptions;
   setUp(cluster: MeteredCluster, size: number): Promise<void>;
   readonly events: Readonly<

@@ -1,6 +1,7 @@
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { SpawnOptions } from '../../src/simulator/index.ts';
 import type { MeteredCluster, Cost, Series } from './cluster.ts';
+import { DEPLOYS } from './deploys.ts';
 
 /*
  * The everyday events whose costs are recorded. Each waits for its effect, so none gets cheaper by doing less.
@@ -80,6 +81,7 @@ export const SERIES: Readonly<Record<string, Series>> = {
   members: MEMBERS,
   sessions: SESSIONS,
   values: VALUES,
+  ...DEPLOYS,
 };
 
 async function startMany(cluster: MeteredCluster, count: number): Promise<void> {

@@ -33,7 +33,7 @@ test('a record is read back, also with a BOM and CRLF', () => {
   assert.deepEqual(parseRecord(`\uFEFF${recordText(costs).replaceAll('\n', '\r\n')}`), costs);
 });
 
-test('the record has every event at both sizes, and no other', () => {
+test('the record has every event at each size, and no other', () => {
   const events = Object.values(SERIES).flatMap(({ events, sizes, unit }) =>
     sizes.flatMap((size) => Object.keys(events).map((name) => `${size} ${unit}: ${name}`)),
   );
