@@ -74,7 +74,9 @@ async function play(releases: readonly Release[], values: CommandValues): Promis
   const first = numberOf(values, 'seed', 1, { min: 0, max: 1_000_000 });
   const seeds = numberOf(values, 'seeds', 3, { min: 1, max: 100 });
   const { only } = values;
-  const chosen = Object.entries(SERIES).filter(([name]) => only === undefined || name.startsWith(String(only)));
+  const chosen = Object.entries(SERIES).filter(
+    ([name]) => only === undefined || name.startsWith(String(only)),
+  );
   if (chosen.length === 0)
     throw new UsageError(`--only accepts ${SERIES_NAMES}, not '${String(only)}'`);
   const programs = await Promise.all(releases.map(programOf));

@@ -32,7 +32,8 @@ function deploy(cluster: MeteredCluster, comesFirst: 'start' | 'stop' | 'restart
       await world.sleep(PAUSE_MS);
       await cluster.start(comesFirst === 'restart' ? { files, host, name } : {});
     }
-    if (cluster.at(-1).sessions.size < size) throw new Error(`a successor of ${name} lacks sessions`);
+    if (cluster.at(-1).sessions.size < size)
+      throw new Error(`a successor of ${name} lacks sessions`);
   };
   return cluster.measure(replaceOldest, replicas.length, PAUSE_MS);
 }

@@ -4,6 +4,7 @@ import { compose } from './service/compose.ts';
 import { crashingDeployment, crashingStatefulset } from './service/crashes.ts';
 import { image } from './service/image.ts';
 import { deployment, statefulset } from './service/kubernetes.ts';
+import { machines } from './service/machines.ts';
 import { rollouts } from './service/rollouts.ts';
 import { upgradedDeployment, upgradedStatefulset } from './service/upgrades.ts';
 import type { Stage } from './stage.ts';
@@ -15,6 +16,7 @@ const SUITES: Record<string, (stage: Stage) => Promise<void>> = {
   image,
   compose,
   deployment,
+  machines,
   rollouts,
   statefulset,
   'crashing-deployment': crashingDeployment,

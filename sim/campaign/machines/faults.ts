@@ -15,7 +15,9 @@ const BOOTS_MS = [1, 5_000, 60_000];
 const SAVED_MS = 1_500;
 const HEAL_MS = 120_000;
 
-export const SUFFER: Readonly<Record<Row, (site: Site, atRisk: Tenant, ms: number) => Promise<void>>> = {
+export const SUFFER: Readonly<
+  Record<Row, (site: Site, atRisk: Tenant, ms: number) => Promise<void>>
+> = {
   async 'A process stops, or a rolling deploy replaces all.'(site, _, ms) {
     site.change();
     for (const old of [...site.pods]) {

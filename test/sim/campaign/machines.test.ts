@@ -15,9 +15,16 @@ import { slow } from '../../support/slow.ts';
 test("the campaign has each row of the manual's table of faults, and each cell that promises something", () => {
   const page = readFileSync('docs/use/durability.md', 'utf8');
   const [table = ''] = /^\| fault .*\n(?:\|.*\n)+/m.exec(page) ?? [];
-  const rows = table.trim().split('\n').slice(2).map((line) => line.split('|').map((cell) => cell.trim()));
+  const rows = table
+    .trim()
+    .split('\n')
+    .slice(2)
+    .map((line) => line.split('|').map((cell) => cell.trim()));
   assert.deepEqual(
-    rows.map(([, fault, withoutFiles]) => [fault, withoutFiles === 'nothing' ? 'with files' : 'always']),
+    rows.map(([, fault, withoutFiles]) => [
+      fault,
+      withoutFiles === 'nothing' ? 'with files' : 'always',
+    ]),
     Object.entries(ROWS),
   );
 });
@@ -36,7 +43,9 @@ async function brokenBy(habit: Habit, row: Row, values: object): Promise<string[
   const plans = Array.from({ length: 10 }, (_, at) => planOf(at + 1, variant));
   const broken: string[] = [];
   for (const { settings, steps } of plans) {
-    const chosen = steps.filter(({ node, other }) => HABITS[node] === habit && CELLS[other]?.row === row);
+    const chosen = steps.filter(
+      ({ node, other }) => HABITS[node] === habit && CELLS[other]?.row === row,
+    );
     if (chosen.length === 0) continue;
     const { problem, signature } = await run({ settings, steps: chosen });
     if (problem !== null) broken.push(signature);
@@ -45,10 +54,17 @@ async function brokenBy(habit: Habit, row: Row, values: object): Promise<string[
 }
 
 for (const habit of HABITS) {
-  slow(`after ${habit}, a lost machine breaks a promise on 3.0 alone`, needs(LAST_RELEASE), async () => {
-    const row = 'One machine is lost for good.';
-    assert.deepEqual(await brokenBy(habit, row, {}), []);
-    const broken = await brokenBy(habit, row, { release: '3.0', skip: 'elsewhere' });
-    assert.ok(broken.length > 0 && broken.every((it) => /^(survives|resumes)$/.test(it)), broken.join());
-  });
+  slow(
+    `after ${habit}, a lost machine breaks a promise on 3.0 alone`,
+    needs(LAST_RELEASE),
+    async () => {
+      const row = 'One machine is lost for good.';
+      assert.deepEqual(await brokenBy(habit, row, {}), []);
+      const broken = await brokenBy(habit, row, { release: '3.0', skip: 'elsewhere' });
+      assert.ok(
+        broken.length > 0 && broken.every((it) => /^(survives|resumes)$/.test(it)),
+        broken.join(),
+      );
+    },
+  );
 }
