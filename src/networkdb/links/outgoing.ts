@@ -35,11 +35,12 @@ export class Outgoing {
   readonly lanes: Map<string, Lane> = new Map();
   /** The memory cost of the items of all lanes. */
   costBytes = 0;
-  /** Picks the lanes with priority, if any. The others skip their turns while one of these has something to send. */
-  isPreferred: LaneFilter | null = null;
   readonly #clock: Clock;
   readonly #uplink: Uplink;
   readonly #line = new Fifo<Lane>();
+  /** The lanes that `#isPreferred` does not pick. They get turns only while `#line` is empty. */
+  readonly #deferred = new Fifo<Lane>();
+  #isPreferred: LaneFilter | null = null;
   readonly #unfinished = new Set<QueuedItem>();
   /** The lane that is in the middle of its turn. `#turnBytes` is how much it has sent in this turn. */
   #turn: Lane | null = null;
@@ -72,7 +73,8 @@ export class Outgoing {
    * for room in the congestion window.
    */
   get hasSendable(): boolean {
-    return this.#turn !== null || this.#line.length > 0 || this.#writtenCount < this.#frames.length;
+    const waitingCount = this.#line.length + this.#deferred.length;
+    return this.#turn !== null || waitingCount > 0 || this.#writtenCount < this.#frames.length;
   }
 
   get hasUnacknowledged(): boolean {
@@ -83,6 +85,14 @@ export class Outgoing {
   has(isPicked: LaneFilter): boolean {
     for (const lane of this.lanes.values()) if (isPicked(lane)) return true;
     return false;
+  }
+
+  /** Gives some lanes priority. The others get no turn while one of these has something to send. */
+  prefer(isPreferred: LaneFilter | null): void {
+    this.#isPreferred = isPreferred;
+    const lanes: Lane[] = [];
+    for (let lane; (lane = this.#nextInLine());) lanes.push(lane);
+    for (const lane of lanes) this.#getInLine(lane);
   }
 
   isPaused({ id }: Lane): boolean {
@@ -325,10 +335,21 @@ export class Outgoing {
     for (const waiter of lane.waiters ?? []) waiter.resolve(false);
   }
 
-  #getInLine(lane: Lane): void {
+  /** Puts a lane at the end of its line, or lets it keep its turn. Does nothing if it is in line already. */
+  #getInLine(lane: Lane, keepsTurn = false): void {
     if (lane.isInLine) return;
     lane.isInLine = true;
-    this.#line.push(lane);
+    if (this.#isPreferred?.(lane) === false) this.#deferred.push(lane);
+    else if (keepsTurn) this.#turn = lane;
+    else this.#line.push(lane);
+  }
+
+  #nextInLine(): Lane | undefined {
+    const lane = this.#turn ?? this.#line.take() ?? this.#deferred.take();
+    if (this.#turn === null) this.#turnBytes = 0;
+    this.#turn = null;
+    if (lane !== undefined) lane.isInLine = false;
+    return lane;
   }
 
   /**
@@ -339,14 +360,7 @@ export class Outgoing {
    * pieces, unless `MAX_UNFINISHED` items are already being sent in pieces
    */
   #cutNext(roomBytes: number): Frame | null {
-    for (let lane = this.#turn ?? this.#line.take(); lane !== undefined; lane = this.#line.take()) {
-      if (lane !== this.#turn) this.#turnBytes = 0;
-      this.#turn = null;
-      if (this.isPreferred !== null && this.#mustYield(lane, this.isPreferred)) {
-        this.#line.push(lane);
-        continue;
-      }
-      lane.isInLine = false;
+    for (let lane; (lane = this.#nextInLine());) {
       if (lane.flightBytes >= WINDOW_BYTES) continue;
       const queuedItem = lane.unfinished ?? this.#startItem(lane, Infinity);
       if (queuedItem === null) continue;
@@ -360,7 +374,7 @@ export class Outgoing {
       this.#turnBytes += frame.sizeBytes + (headers?.sizeBytes ?? 0);
       if (!frame.isLast) this.#unfinished.add(queuedItem);
       else if (this.#unfinished.delete(queuedItem)) this.refreshLanes();
-      if (lane.hasUnsent) this.#continueTurn(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
+      if (lane.hasUnsent) this.#getInLine(lane, frame.isLast && this.#turnBytes < PIECE_BYTES);
       return headers ?? frame;
     }
     return null;
@@ -380,21 +394,6 @@ export class Outgoing {
     queuedItem.lane.sentBytes += sizeBytes;
     if (isExempt) this.#exemptBytes += sizeBytes;
     return frame;
-  }
-
-  #mustYield(lane: Lane, isPreferred: LaneFilter): boolean {
-    return !isPreferred(lane) && this.has((other) => other.isInLine && isPreferred(other));
-  }
-
-  /**
-   * Lets a lane keep its turn, or puts it at the end of the line. Does nothing if the lane's source has put it in line
-   * already.
-   */
-  #continueTurn(lane: Lane, mayKeep: boolean): void {
-    if (lane.isInLine) return;
-    lane.isInLine = true;
-    if (mayKeep) this.#turn = lane;
-    else this.#line.push(lane);
   }
 
   /**
