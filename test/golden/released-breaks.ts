@@ -11,7 +11,13 @@ export interface Break {
 }
 
 /** Every pattern must match something, so empty this list when a newer release is pinned. */
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [
+  {
+    step: 'An import from `networkdb/codec` fails, or `wire.streams` is missing',
+    errors: /names\.ts.*(codec\/public|networkdb\/codec)"/,
+    uses: /^networkdb\/codec: /,
+  },
+];
 
 /** @returns each finding that no break explains, and a line for each break that explains none */
 export function unexplained(

@@ -179,10 +179,11 @@ export const MEMBERSHIP: Walks = {
       of: 'peers file',
       told: /^64 are saved/,
       reach: async (scene) => {
-        const { node } = await scene.add({ rejoin: { peersFile: '/peers' } });
+        const added = await scene.add({ rejoin: { peersFile: '/peers' } });
+        const { node } = added;
         const saved = (): number =>
           (JSON.parse(node.files.get('/peers') ?? '') as { peers: string[] }).peers.length;
-        const fail = await phantoms(scene, await strangerIn(scene), [scene.a], 70);
+        const fail = await phantoms(scene, await strangerIn(scene), [scene.a, added], 70);
         await scene.world.sleep(6_000);
         scene.tell(`${saved()} are saved`);
         return async () => {
