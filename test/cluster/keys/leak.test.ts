@@ -72,6 +72,8 @@ async function play(
     await start(NetworkDB, 3),
   ] as const;
   const outsider = await start(Outsider, 4);
+  const warnings: string[] = [];
+  for (const { db } of pods) db.on('warning', ({ message }) => warnings.push(message));
   let turns = 0;
   const pass = async (seconds: number): Promise<void> => {
     for (let i = 0; i < seconds; i += 3) {
@@ -100,6 +102,12 @@ async function play(
       .list()
       .map(({ fingerprint }) => fingerprint)
       .join();
+  // The outsider can split the members while only some have the new key, and then denies them a majority until it is
+  // forgotten, as their warning advises.
+  if (warnings.some((text) => /needs a majority.*run networkdb forget/.test(text))) {
+    for (const { db } of pods) await cluster.settle(db.forget('n4'));
+    await pass(60);
+  }
   assert.deepEqual(
     pods.map(keysOf),
     pods.map(() => keyFingerprint(NEXT)),
