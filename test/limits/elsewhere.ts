@@ -122,6 +122,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly Test[]>> = {
     ['memberlist/cluster/floods', 'concurrent requests buffer at most'],
   ],
   // The new answer counts.
+  "addresses that have called this member's key revoked": [
+    ['cluster/keys/shut-out', 'the oldest of 4,097 answers'],
+  ],
   'seed addresses whose last answer is remembered': [[PARTS, 'the oldest of 8,193 seeds']],
   // After the flood, a message that is 30 s old is accepted.
   'packets remembered against replays': [['memberlist/replay-guard', 'a full nonce cache']],
