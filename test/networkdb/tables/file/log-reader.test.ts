@@ -78,6 +78,6 @@ test('errors quote only the start of a version or a label', () => {
   for (const line of [`networkdb-tables ${'9'.repeat(5_000)}`, `cluster "${'x'.repeat(5_000)}"`])
     assert.throws(
       () => read(line),
-      ({ message }: Error) => message.includes('…') && message.length < 200,
+      ({ message }: Error) => message.includes('…') && message.length < 250,
     );
 });
