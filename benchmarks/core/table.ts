@@ -93,7 +93,8 @@ function estimatesOf(runs: readonly Figures[], figure: string, unit: Row[2]): Es
     const read = (key: string): number => (figures[key] ?? NaN) / UNITS[unit];
     const middle = read(figure);
     if (!hasNoise(figures, figure)) return { low: middle, middle, high: middle };
-    const estimate = { low: read(`${figure} low`), middle, high: read(`${figure} high`) };
+    const [low, high] = [read(`${figure} low`), read(`${figure} high`)];
+    const estimate = { low, middle: Math.max(0, middle), high };
     return unit === '' || standsOut(estimate) ? estimate : { low: NaN, middle: NaN, high: NaN };
   });
 }

@@ -48,6 +48,13 @@ test('a cost that is negative or scattered is too noisy on either side, and meet
   }
 });
 
+test('a count that the noise has made negative shows as zero', () => {
+  const figures = { 'stop dials': -0.7, 'stop dials low': -2, 'stop dials high': 1 };
+  const { rows } = tableOf(PLAN, SIDES, [[figures], [figures]]);
+  const row = rows.find(([name]) => name === 'a stop: connections');
+  assert.deepEqual(row?.slice(1, 5), ['0', '0', '', 'tied']);
+});
+
 test('a cost is won or lost only beyond the noise, and so is an aim', () => {
   const resultOf = (ours: Figures): unknown[] => cellsOf([ours], [GO]).slice(2);
   assert.deepEqual(resultOf(run(180, 190, 200, 210, 220)), [
