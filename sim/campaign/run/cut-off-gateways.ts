@@ -12,7 +12,7 @@ const WITHIN_MS = 120_000;
 const MAX_NODES = 6;
 /**
  * A silence counts after two pings, and each waits longer by three of the round trips that were last measured. A slow
- * uplink leaves measurements of up to the default probe timeout behind.
+ * uplink, or a handshake that was retransmitted, leaves measurements of up to the default probe timeout behind.
  */
 const DISTANT_MS = 2 * 3 * 500;
 
@@ -58,7 +58,8 @@ export async function cutOffGateways(fleet: Fleet): Promise<void> {
 
   second.directory.register(false);
   await untilListed([second]);
-  if (settings.faults.includes('slowUplink')) await world.sleep(DISTANT_MS);
+  if (settings.faults.some((it) => it === 'slowUplink' || it === 'loss'))
+    await world.sleep(DISTANT_MS);
   noteSteady();
   await second.directory.withdraw();
   await untilListed([]);
