@@ -20,7 +20,7 @@ import { isInformed } from './informed.ts';
 
 /** What the hand-over of a forgotten network uses. */
 export type ForgetParts = HandOverParts & {
-  readonly state: Uses<'replica' | 'warn'>;
+  readonly state: Uses<'replica' | 'tableClock' | 'warn'>;
   readonly router: Router;
 };
 
@@ -45,6 +45,9 @@ export class Forget {
   /** What ends with the snapshot. */
   readonly #atRisk: { readonly entries: number; readonly deletes: number };
   readonly #leftAt: number;
+  /** The other members at the leave, and the table clock's time then. */
+  readonly #members: readonly string[];
+  readonly #time: number;
   #resolve: ((isHeld: boolean) => void) | null;
 
   /**
@@ -59,6 +62,8 @@ export class Forget {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     [this.#parts, this.network, this.ended, this.#resolve] = [parts, network, promise, resolve];
     this.#leftAt = state.clock.now();
+    this.#members = heirs.filter((it) => attachments.isMember(network, it));
+    this.#time = state.tableClock.time;
     for (const it of heirs) {
       // An answer from the time of its join says nothing any more.
       const outbox = router.outboxes.find(network, it);
@@ -118,7 +123,9 @@ export class Forget {
    */
   keptBy(member: string, checksum: Uint8Array | undefined): void {
     const isSame = checksum !== undefined && equalBytes(checksum, this.#checksum);
-    if (isSame || this.#joins.get(member)?.isInformed === true) this.#end(true);
+    if (this.hasEnded || !(isSame || this.#joins.get(member)?.isInformed === true)) return;
+    if (this.#isLeftOver(member)) this.#parts.state.warn.notWiped(this.network, 'left', [member]);
+    this.#end(true);
   }
 
   /** Ends the hand-over with what is known so far. A close without a leave takes a ready member within reach on trust. */
@@ -133,7 +140,7 @@ export class Forget {
   /** Ends the hand-over, and warns unless the entries seem to live on. */
   giveUp(): void {
     if (this.hasEnded || this.#handOver.isHeld || this.hasLikelyHeir) return this.#end(true);
-    const { membership, nodes, replica, warn } = this.#parts.state;
+    const { attachments, membership, nodes, replica, warn } = this.#parts.state;
     const { deletes, entries } = this.#atRisk;
     const silent = [...this.#joins.keys()].filter(
       (it) => nodes.isFailed(it) || isSuspectedHere(membership, it),
@@ -141,9 +148,24 @@ export class Forget {
     // A delete is lost only if a member that lacks it may still be running.
     const count = entries === 0 && silent.length > 0 ? deletes : entries;
     const others = [...new Set([...this.#heirs(), ...silent])];
+    const keepers = otherHolders(this.#parts.state, this.network).filter((it) =>
+      attachments.isReady(this.network, it),
+    );
+    const isKept = keepers.length > 0 && this.#isLeftOver();
+    if (isKept) warn.notWiped(this.network, 'left', this.#members);
+    // A keeper has what those members had, which may not be this node's last writes.
+    if (isKept && !this.#joins.values().some((it) => it.isInformed)) others.push(...keepers);
     if (count > 0 && others.length > 0) warn.lastingEntriesUnconfirmed(this.network, count, others);
-    else if (count > 0) warn.lastingEntriesLost(this.network, count, true);
+    else if (count > 0 && !isKept) warn.lastingEntriesLost(this.network, count, true);
     this.#end(replica.liveLasting(this.network) === 0);
+  }
+
+  /** Whether the other members have gone since, or are `going`, and nobody has wiped the live entries. */
+  #isLeftOver(going?: string): boolean {
+    const { attachments, replica } = this.#parts.state;
+    const isWiped = (replica.wipes.upTo(this.network) ?? 0) >= this.#time;
+    if (this.#members.length === 0 || this.#atRisk.entries === 0 || isWiped) return false;
+    return attachments.members(this.network).every((it) => it === going);
   }
 
   #end(isHeld: boolean): void {

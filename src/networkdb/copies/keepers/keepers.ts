@@ -251,9 +251,10 @@ export class Keepers implements KeeperHooks {
     const { forgets, network } = event;
     this.forgets.heardOfLeave(event);
     this.otherCopies.heardOfLeave(event);
-    const { attachments } = this.#parts.state;
+    const { attachments, life } = this.#parts.state;
     if (forgets !== true || attachments.memberCount(network) > 0) return;
-    if (this.#forgotBeside.has(network)) this.#agenda.soon(network);
+    // No review runs during a stop, which may have begun since.
+    if (this.#forgotBeside.has(network)) life.after(0, () => this.#finishWipe(network));
   }
 
   heardOfWipe(wipe: Wipe): void {
@@ -499,7 +500,11 @@ export class Keepers implements KeeperHooks {
       : members;
     const isMissed = failureReports.hasEverHeld(network);
     if (isLeftOpen && (heirs.length > 0 || isMissed))
-      state.warn.notWiped(network, failureReports.names(network));
+      state.warn.notWiped(
+        network,
+        isReady(own.copy) ? 'failed' : 'joining',
+        failureReports.names(network),
+      );
     own.forgets = sizeOf(state, network).entries > 0;
     // The entries still stay for the processes that share the file, and deletes for a failed holder.
     const isSpare =
@@ -527,6 +532,7 @@ export class Keepers implements KeeperHooks {
     const own = attachments.own(network);
     const leaves = this.#forgotBeside.get(network)?.map((it) => attachments.peer(it, network));
     if (own?.forgets !== true || leaves?.every((it) => it?.forgets === true) !== true) return;
+    if (isNameHeld(state.membership)) return;
     this.#forgotBeside.delete(network);
     if (
       stayingMembers(state, network).length > 0 ||
@@ -552,10 +558,7 @@ export class Keepers implements KeeperHooks {
     const { attachments } = state;
     if (!this.#mayAct) return this.#agenda.after(network, EMPTY_MS);
     const own = attachments.held(network);
-    if (own === undefined) {
-      this.#finishWipe(network);
-      return this.wake(network);
-    }
+    if (own === undefined) return this.wake(network);
     const isUndone = !isKeeper(own.copy) && this.#undoWipe(own);
     const start = this.#emptyStarts.review(own);
     if (start === 'doubt' && !isKeeper(own.copy)) standings.of(network)?.shareDoubt();

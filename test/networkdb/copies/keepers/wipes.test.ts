@@ -130,3 +130,35 @@ slow(
     });
   },
 );
+
+for (const config of [{}, { tables: { file: '/tables' } }]) {
+  const how = 'tables' in config ? 'with' : 'without';
+  const configs = [config, config, config, config];
+
+  slow(`members that forget a network and stop together wipe it, ${how} files`, async () => {
+    await withTenant(async (world, [member, , second, joiner], held) => {
+      const other = await second.db.joinNetwork('tenant');
+      for (const it of [held, other]) it.leave({ forget: true });
+      await Promise.all([member.stop(), second.stop()]);
+      await world.sleep(1_000);
+      assert.equal(await ingressAt(joiner), undefined);
+    }, configs);
+  });
+
+  for (const end of ['leaves', 'stops'])
+    slow(
+      `a forget says that it has not wiped if the other member ${end} just then, ${how} files`,
+      async () => {
+        await withTenant(async (world, [, , second, joiner], held, warnings) => {
+          const other = await second.db.joinNetwork('tenant');
+          await held.flush();
+          if (end === 'leaves') other.leave();
+          const ended = end === 'stops' ? second.db.stop() : null;
+          held.leave({ forget: true });
+          await ended;
+          await world.sleep(3_000);
+          assert.deepEqual([await ingressAt(joiner), warnings], ['deny', ['WARN_NOT_WIPED']]);
+        }, configs);
+      },
+    );
+}
