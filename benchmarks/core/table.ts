@@ -168,7 +168,7 @@ export function tableOf(
   return { ...table, columns: [...table.columns, ...more], rows: rows.map(cellsOf) };
 }
 
-/** The table of `docs/reference/performance.md`: our medians, and their ratios to Go. Those that we lose are bold. */
+/** The table of `benchmarks/README.md`: our medians, and their ratios to Go. Those that we lose are bold. */
 export function summaryOf(
   { entries, jobs, writesPerSecond }: Pick<Plan, 'entries' | 'jobs' | 'writesPerSecond'>,
   sides: readonly string[],

@@ -10,10 +10,15 @@ const RATIO = /^([\d.]+)(?: \(([\d.]+)–([\d.]+)\))?/;
 const WIDTH = 860;
 const ROW = 24;
 const LABELS_END = 400;
-/** Bars start at the ratio 1, and the scale is logarithmic. Bars beyond the ticks are cut. */
-const TICKS = [0.01, 0.1, 1, 10];
-const xOf = (ratio) =>
-  Math.round(LABELS_END + 56 + 115 * Math.log10(Math.min(Math.max(ratio, 0.01), 10) / 0.01));
+/** Bars start at the ratio 1, and the scale is logarithmic. */
+const TICKS = [0.001, 0.01, 0.1, 1, 10, 100];
+
+function xOf(ratio) {
+  // A bar that is cut would understate its result.
+  if (ratio < TICKS[0] || ratio > TICKS.at(-1))
+    throw new Error(`${ratio} is off the chart's scale`);
+  return Math.round(LABELS_END + 56 + 70 * Math.log10(ratio / TICKS[0]));
+}
 
 const escape = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 
