@@ -42,8 +42,8 @@ interface Input {
 interface Job {
   /** Returns a number on which all sides must agree. */
   readonly call: (tables: Tables, input: Input) => unknown;
-  /** Whether one call visits the whole table. */
-  readonly isWhole?: true;
+  /** For a call that visits the whole table on some side: how many entries a round visits. */
+  readonly visits?: number;
   readonly listens?: true;
 }
 
@@ -56,12 +56,11 @@ function sum<T>(items: Iterable<T>, numberOf: (item: T) => number): number {
 const idOf = ({ id }: Value): number => id;
 const idIn = ({ value }: { value: Value }): number => value.id;
 
-/** In run order. `delete()` removes the keys that the job before it has added, and `create()` writes them again. */
-export const JOBS: Readonly<Record<string, Job>> = {
+const READS: Readonly<Record<string, Job>> = {
   '`get()`': { call: ({ plain }, { key }) => plain.get(key)!.id },
   '`has()`': { call: ({ plain }, { key }) => plain.has(key) },
-  '`size`': { call: ({ plain }) => plain.size, isWhole: true },
-  '`count()`': { call: ({ plain }) => plain.count(), isWhole: true },
+  '`size`': { call: ({ plain }) => plain.size, visits: 1_000_000 },
+  '`count()`': { call: ({ plain }) => plain.count(), visits: 1_000_000 },
   '`count()` of 10 by prefix': { call: ({ plain }, { prefix }) => plain.count({ prefix }) },
   '`keys()`, 10 by prefix': {
     call: ({ plain }, { prefix }) => sum(plain.keys({ prefix }), (key) => key.length),
@@ -81,8 +80,12 @@ export const JOBS: Readonly<Record<string, Job>> = {
       plain.forEach(({ id }) => (total += id));
       return total;
     },
-    isWhole: true,
+    visits: 50_000,
   },
+};
+
+/** `delete()` removes the keys that the job before it has added, and `create()` writes them again. */
+const WRITES: Readonly<Record<string, Job>> = {
   '`set()` of an existing key': { call: ({ plain }, { key, id }) => plain.set(key, valueOf(id)) },
   '`update()`': { call: ({ plain }, { key, id }) => plain.update(key, valueOf(id)) },
   '`set()` with a listener': {
@@ -95,6 +98,9 @@ export const JOBS: Readonly<Record<string, Job>> = {
   '`delete()`': { call: ({ plain }, { fresh }) => plain.delete(fresh) },
   '`create()`': { call: ({ plain }, { fresh, id }) => plain.create(fresh, valueOf(id)) },
 };
+
+/** In run order. */
+export const JOBS: Readonly<Record<string, Job>> = { ...READS, ...WRITES };
 
 async function filled(side: Side, name: string, keys: readonly string[]): Promise<Tables> {
   const [plain, timed] = [side.open(name, {}), side.open(`${name}_ttl`, { ttlMs: TTL_MS })];
@@ -110,6 +116,7 @@ async function filled(side: Side, name: string, keys: readonly string[]): Promis
 }
 
 async function playRound(job: Job, side: Side, tables: Tables, inputs: readonly Input[]) {
+  const isWrite = Object.values(WRITES).includes(job);
   let [result, heard] = [0, 0];
   const hear = (change: object): void => void (heard += Number('value' in change));
   const listener = job.listens && tables.plain.subscribe(hear, { local: true, existing: false });
@@ -118,8 +125,7 @@ async function playRound(job: Job, side: Side, tables: Tables, inputs: readonly 
     result += Number(job.call(tables, inputs[at]!) ?? 0);
     if (listener && at % 100 === 99) await nextTurn();
   }
-  await side.settle();
-  await nextTurn();
+  if (isWrite) await side.settle().then(() => nextTurn());
   for (let turn = 0; listener && heard < inputs.length && turn < CALLS; turn += 1) await nextTurn();
   const usedMs = cpuMs() - before;
   listener?.close();
@@ -147,7 +153,7 @@ export async function measure(
     });
   let id = size;
   for (const [title, job] of Object.entries(JOBS).filter(([each]) => only.test(each))) {
-    const calls = Math.min(size, job.isWhole ? Math.ceil(50_000 / size) : CALLS);
+    const calls = Math.min(size, job.visits ? Math.ceil(job.visits / size) : CALLS);
     const times = players.map((): number[] => []);
     for (let round = 0; round < WARM_ROUNDS + ROUNDS; round += 1) {
       const inputs = Array.from({ length: calls }, (_, at): Input => {
