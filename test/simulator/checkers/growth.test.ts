@@ -29,7 +29,7 @@ function verdict(facts: readonly SizeFact[]): string {
 }
 
 function entryOf(owner: string, bytes: number): StoredEntry {
-  return { owner, value: new Uint8Array(bytes) } as unknown as StoredEntry;
+  return { owner, time: 1, value: new Uint8Array(bytes) } as unknown as StoredEntry;
 }
 
 function on(

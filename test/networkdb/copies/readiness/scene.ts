@@ -111,6 +111,7 @@ export function scene() {
     clusterGossip: { announceNetwork: () => (did.announcements += 1) },
     unknown: { mayBeOn: () => cluster.unknown },
     inbound: { isMerging: false },
+    channels: { doubts: { becameReady: () => undefined } },
     rounds: {
       isSyncing: () => cluster.isSyncing,
       joinSync: (_: string, done: () => void) => did.syncs.push(done),

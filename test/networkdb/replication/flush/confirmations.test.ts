@@ -118,7 +118,7 @@ test('a keeper counts for no majority, and the error says so', async () => {
     a.lasting.set('key', 'value');
     assert.deepEqual((await a.network.flush()).holders, [keeper.name]);
     await assert.rejects(a.network.flush({ members: 'majority', majorityOf: 2, timeoutMs: 500 }), {
-      message: /only 1 of 2 members have them, which is no majority; keepers do not count \(n2\)$/,
+      message: /only 1 of 2 members have them, which is no majority; keepers do not count \(n2\)\./,
     });
   });
 });
