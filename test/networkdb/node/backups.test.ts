@@ -133,7 +133,10 @@ test("the backup of one tenant prunes no other tenant's keys", () =>
     const text = await backUp(db, { prefix: 'acme/' });
     assert.equal(text, readFileSync('test/golden/export-1-prefix.jsonl', 'utf8'));
     lasting(here, 'a').set('acme/2', '2');
-    await db.import(text, { prefix: 'zeta/', prune: true });
+    await assert.rejects(
+      db.import(text, { prefix: 'zeta/', prune: true }),
+      /only the keys that start with "acme/,
+    );
     await db.import(text, { prune: true });
     assert.deepEqual(contents(here), ['a/acme/1=1', 'a/zeta/1=1']);
   }));
@@ -265,3 +268,30 @@ slow('a backup passes through files, gzip and web streams', async () => {
   await assert.rejects(db.import(createReadStream(`${path}.absent`)), { code: 'ENOENT' });
   empty(network);
 });
+
+test('an import beats a delete that was made before it, and has not arrived', () =>
+  scene(async ({ world, db, here, there }) => {
+    lasting(here, 'a').set('k', 'v');
+    await here.flush();
+    world.partition([[world.node('n1')]]);
+    lasting(there, 'a').delete('k');
+    await world.sleep(30);
+    const imported = db.import(FIRST_LINE + line() + LAST_LINE);
+    await world.sleep(30);
+    world.heal();
+    await imported;
+    await world.sleep(5_000);
+    assert.deepEqual([contents(here), contents(there)], [['a/k=v'], ['a/k=v']]);
+  }));
+
+test('an import that runs out of room says that a part of it stays', () =>
+  scene(
+    async ({ db }) => {
+      const lines = Array.from({ length: 30 }, (_, at) =>
+        line({ key: `${at}`, value: 'x'.repeat(1_000) }),
+      );
+      const imported = db.import(FIRST_LINE + lines.join('') + LAST_LINE);
+      await assert.rejects(imported, { code: 'ERR_TABLES_FULL', message: /only in part/ });
+    },
+    { limits: { maxBytes: 10_000 } },
+  ));

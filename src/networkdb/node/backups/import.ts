@@ -1,4 +1,4 @@
-import { checkWait, isBytes, StateError, utf8 } from '../../../runtime/index.ts';
+import { checkWait, isBytes, printable, StateError, utf8 } from '../../../runtime/index.ts';
 import type { Rule } from '../../arguments.ts';
 import { ANY, checkArgument, checkOptions, FLAG, TEXT } from '../../arguments.ts';
 import { flush } from '../../replication/index.ts';
@@ -105,12 +105,22 @@ async function restore(
   // As JSON, a byte takes up to six characters.
   const reader = new ExportReader(Math.max(6 * options.limits.maxValueBytes + 16, MAX_VALUE_BYTES));
   const saved = await readTables(engine, reader.entries(slicesOf(pace, source)), only, prefix);
+  if (!prefix.startsWith(reader.prefix) && !reader.prefix.startsWith(prefix)) {
+    const problem = `it has only the keys that start with ${JSON.stringify(reader.prefix)}`;
+    throw new StateError('ERR_ARGUMENT_INVALID', refusal(printable(problem)));
+  }
   const counts = { create: 0, update: 0, delete: 0, same: 0, expired: 0 };
   function* changes(network: string, tables: ReadonlyMap<string, SavedTable>): Generator<number> {
     const write = (line: Parameters<typeof readChange>[2]): number => {
       requireReady(engine, network);
       const change = readChange(engine, network, line);
-      counts[makeChange(engine, change, { prunes })] += 1;
+      try {
+        counts[makeChange(engine, change, { prunes, repeats: true })] += 1;
+      } catch (error) {
+        if (!(error instanceof StateError)) throw error;
+        const text = `the backup was imported only in part, so run the import again: ${error.message}`;
+        throw new StateError(error.code, text, error.fields);
+      }
       return change.value?.length ?? 0;
     };
     // Deletes come first, because they make room.
