@@ -226,12 +226,12 @@ slow('a flush that times out names the members that have not confirmed', async (
     world.partition([[a.node]]);
     a.table.set('key', 'value');
     const expected = [
-      [{ members: 'all' }, /ms: no confirmation from n2, n3$/],
+      [{ members: 'all' }, /ms: no confirmation from n2, n3\./],
       [
         { members: 'majority', majorityOf: 3 },
-        /ms: only 1 of 3 members have them, which is no majority; no confirmation from n2, n3$/,
+        /ms: only 1 of 3 members have them, which is no majority; no confirmation from n2, n3\./,
       ],
-      [{ members: 1 }, /ms: 0 of 1 other members have them; no confirmation from n2, n3$/],
+      [{ members: 1 }, /ms: 0 of 1 other members have them; no confirmation from n2, n3\./],
     ] as const;
     for (const [enough, message] of expected)
       await assert.rejects(a.network.flush({ ...enough, timeoutMs: 100 }), { message });
