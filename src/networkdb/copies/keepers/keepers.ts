@@ -294,6 +294,7 @@ export class Keepers implements KeeperHooks {
       if (this.#spare.has(network)) this.#agenda.soon(network);
       return;
     }
+    if (node === localName && !life.hasLeft) this.otherFiles.began(network);
     this.otherFiles.changed(network);
     if (node !== null) this.#emptyStarts.holderChanged(own, node);
     if (this.#parts.state.replica.wipes.upTo(network) !== undefined) this.#agenda.soon(network);

@@ -31,11 +31,15 @@ export class OtherFiles {
     this.#state = state;
   }
 
-  /** Call this when a network gets its first entry. One that comes during a stop is from a holder that goes on. */
+  /**
+   * Call this when this node begins to hold a network's entries. Those are saved at once, and must not pass for the latest
+   * without their mark. A first entry that comes during a stop is from a holder that goes on.
+   */
   began(network: string): void {
-    if (!this.#state.life.hasLeft) this.changed(network);
-    else if (this.#state.options.file !== null)
-      this.stop(network, otherHolders(this.#state, network));
+    if (this.#state.options.file === null) return;
+    const holders = otherHolders(this.#state, network);
+    if (this.#state.life.hasLeft) this.stop(network, holders);
+    else this.#count(network, holders);
   }
 
   /** Call this when a network's holders or lasting entries have changed. */
@@ -76,7 +80,7 @@ export class OtherFiles {
     const own = attachments.held(network);
     this.#withSilent.delete(network);
     if (own === undefined) return;
-    if (sizeOf(this.#state, network).entries === 0)
+    if (sizeOf(this.#state, network).entries === 0 && own.holdsLasting !== true)
       return replica.fileMarks.setOtherFiles(network, 0);
     const silent = outnumberingHolders(this.#state, network).filter((it) => it.saves);
     if (silent.length > 0) this.#withSilent.add(network);

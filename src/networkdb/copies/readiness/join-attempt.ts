@@ -37,6 +37,9 @@ import {
  * `obstacles.ts` puts these reasons in order.
  */
 
+/** The end of one network's wait speaks for the others this long, so that a loop of joins does not ask anew for each. */
+const JUST_ASKED_MS = 10_000;
+
 /** What lasts from a node's join of a network to its leave. */
 export interface Join {
   readonly own: OwnAttachment;
@@ -111,7 +114,10 @@ export class JoinAttempt {
     copy.review(() => readySourcesOf(this.#parts.state, this.#own.network));
     this.tables.askAgainAfterHandOver();
     const obstacle = this.#probe();
-    const isBlocked = obstacle !== null && !this.waited.hasReached(limitMsOf(obstacle));
+    const [limitMs, now] = [limitMsOf(obstacle), this.#parts.state.clock.now()];
+    if (limitMs > 0 && this.waited.hasReached(limitMs)) this.#parts.askedInVainAt = now;
+    const wasJustAsked = now - this.#parts.askedInVainAt < JUST_ASKED_MS;
+    const isBlocked = obstacle !== null && !this.waited.hasReached(limitMs, wasJustAsked);
     const awaitsFile = this.#mayBeSaved || this.#oldness !== undefined;
     if (isBlocked && obstacle.cause === 'seeds' && awaitsFile) this.tables.noteAbsentFile();
     if (isBlocked || this.tables.asksAgainBeforeStart()) {

@@ -180,8 +180,9 @@ export class WaitedTime {
     this.#waitedMs = this.#addedMs = 0;
   }
 
-  hasReached(limitMs: number = Infinity): boolean {
-    if (limitMs === 0) return true;
+  /** @param wasJustAsked - whether another network's wait has just asked the seeds for the last times */
+  hasReached(limitMs: number = Infinity, wasJustAsked = false): boolean {
+    if (limitMs === 0 || (wasJustAsked && this.#waitedMs >= limitMs)) return true;
     return this.#waitedMs >= limitMs && this.#limitMs <= limitMs && this.#retries >= LAST_RETRIES;
   }
 }

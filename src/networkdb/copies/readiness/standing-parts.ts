@@ -42,6 +42,8 @@ export interface StandingParts {
   readonly silentHolders: SilentHolders;
   /** The doubts about the seeds that this node has set aside because its tables file had a copy. */
   readonly givenUp: Set<string>;
+  /** When the seeds were last asked in vain until a wait ran out. */
+  askedInVainAt: number;
   /** The networks that `joinCluster()` was called with. */
   readonly serviceNames: Set<string>;
 }

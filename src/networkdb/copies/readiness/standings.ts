@@ -64,6 +64,7 @@ export class Standings {
       isSyncing: (network) => rounds.isSyncing(network) || inbound.isMerging,
       silentHolders: this.silentHolders,
       givenUp: new Set(),
+      askedInVainAt: -Infinity,
       serviceNames: new Set(),
       syncAgain: (network) => rounds.joinSync(network, () => undefined),
       ask: (member) => this.#ask(member),

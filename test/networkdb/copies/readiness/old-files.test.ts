@@ -137,7 +137,7 @@ slow('marked networks that are joined in turn wait two minutes in all', async ()
     await world.until(() => pod.joined !== null);
     for (const tenant of tenants) await joinOn(pod, tenant);
     const tookMs = world.now - since;
-    assert.ok(tookMs > 110_000 && tookMs < 135_000, `${tookMs} ms`);
+    assert.ok(tookMs > 110_000 && tookMs < 124_000, `${tookMs} ms`);
     assert.match(pod.warnings.join(), /is ready on cork .* stopped before others/);
   });
 });
