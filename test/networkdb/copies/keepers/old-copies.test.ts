@@ -204,23 +204,26 @@ slow(
 );
 
 for (const second of ['keeper', 'member'])
-  slow(`the file of a ${second} that is killed just after a network's first write does not pass for the latest`, async () => {
-    for (const gapMs of [0, 30, 100])
-      await withFleet(2, async (world, [writer, other]) => {
-        const fresh = await writer.db.joinNetwork('fresh');
-        if (second === 'member') await other.db.joinNetwork('fresh');
-        await world.sleep(2_000);
-        policies(fresh).set('secret', 'first');
-        await fresh.flush();
-        await world.sleep(gapMs);
-        other.crash();
-        await world.sleep(60_000);
-        policies(fresh).delete('secret');
-        await writer.stop();
-        await other.start();
-        const joined = other.db.joinNetwork('fresh').then((it) => policies(it).get('secret'));
-        await world.sleep(30_000);
-        await writer.start();
-        assert.equal(await joined, undefined, `killed after ${gapMs} ms`);
-      });
-  });
+  slow(
+    `the file of a ${second} that is killed just after a network's first write does not pass for the latest`,
+    async () => {
+      for (const gapMs of [0, 30, 100])
+        await withFleet(2, async (world, [writer, other]) => {
+          const fresh = await writer.db.joinNetwork('fresh');
+          if (second === 'member') await other.db.joinNetwork('fresh');
+          await world.sleep(2_000);
+          policies(fresh).set('secret', 'first');
+          await fresh.flush();
+          await world.sleep(gapMs);
+          other.crash();
+          await world.sleep(60_000);
+          policies(fresh).delete('secret');
+          await writer.stop();
+          await other.start();
+          const joined = other.db.joinNetwork('fresh').then((it) => policies(it).get('secret'));
+          await world.sleep(30_000);
+          await writer.start();
+          assert.equal(await joined, undefined, `killed after ${gapMs} ms`);
+        });
+    },
+  );
