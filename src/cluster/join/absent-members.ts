@@ -16,6 +16,7 @@ import { isOwnHost } from './own-host.ts';
 
 type Context = Uses<'delegates' | 'endpoints' | 'events' | 'local' | 'ports' | 'table'> & {
   readonly seeds: { hosts(): Address[]; unansweredHosts(): string[] };
+  readonly keyManager: { readonly shutOut: { readonly reason: string | null } };
   readonly pinger: Pinger;
   readonly rejoin: { readonly lost: LostMembers };
 };
@@ -122,7 +123,9 @@ export class AbsentMembers {
    * @param countsStrangers - whether such seeds, and members that refuse all our keys, count against it
    */
   isMajority(count?: number, countsStrangers = true): boolean {
-    const { pinger, rejoin, seeds, table } = this.#context;
+    const { keyManager, pinger, rejoin, seeds, table } = this.#context;
+    // The cluster has gone on without a member that is shut out, whoever has stopped or been forgotten since.
+    if (countsStrangers && keyManager.shutOut.reason !== null) return false;
     const failed = this.#failed().filter((it) => countsStrangers || !it.isStranger);
     const strange = countsStrangers ? this.strangeSeeds().length : 0;
     const listed = strange === 0 ? [] : seeds.hosts().map(({ host }) => host);

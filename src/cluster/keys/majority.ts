@@ -4,6 +4,7 @@ import { listed } from '../../memberlist/index.ts';
 
 /** The sides of a partition share no key after a revocation, so only the larger may make one: see `join/absent-members.ts`. */
 export interface MajorityContext {
+  readonly keyManager: { readonly shutOut: { readonly reason: string | null } };
   readonly absent: {
     readonly hasMetMember: boolean;
     readonly isOutnumbered: boolean;
@@ -24,10 +25,15 @@ export const OUTNUMBERED_MS = 5000;
  * @param silent - the members that were asked in vain
  */
 export function noMajority(
-  { absent }: MajorityContext,
+  { absent, keyManager }: MajorityContext,
   doubters: readonly string[] = [],
   silent: readonly string[] = [],
 ): StateError {
+  const { reason } = keyManager.shutOut;
+  if (reason !== null) {
+    const text = `this process cannot change the cluster's key, because ${reason}: call a member that has the current key`;
+    return new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
+  }
   const unreached = [...absent.names(), ...silent, ...absent.strangeSeeds()];
   const members = doubters.length > 0 ? doubters : unreached;
   // A doubter may count seeds that have never answered it, although we know that their members have left.

@@ -24,11 +24,12 @@ const MAX_ANSWERS = 4_096;
 /**
  * Finds out that this member has missed a revocation, and so gets no further write.
  *
- * It is shut out once most hosts of its seeds have answered that its key is revoked. A mere refusal is not enough, or new
- * pods with a wrong key would take the last good replica out. The answers have no seal, because the two sides share no
- * key. But whoever controls most seeds can stop a member anyway.
+ * It is shut out once more hosts say that its key is revoked than still share that key, its own included. A mere refusal
+ * is not enough, or new pods with a wrong key would take the last good replica out. The answers have no seal, because the
+ * two sides share no key. So only the hosts of its seeds and of members that it has known count.
  *
- * That is judged anew only when it meets a member. If those hosts fall silent or restart, its tables are as old as before.
+ * That is judged anew only when it meets a seed, or a member that has said so. If those hosts fall silent or restart, or
+ * another process comes with the revoked key, its tables are as old as before.
  */
 export class ShutOut {
   /** Why this member is shut out, or null if it is not. */
@@ -44,8 +45,9 @@ export class ShutOut {
     this.#store = store;
     this.#requests = requests;
     context.events.listeners.on('join', (member) => {
-      this.#answers.delete(formatAddress(member));
-      if (this.reason !== null) this.#judge();
+      const hasSaid = this.#answers.delete(formatAddress(member));
+      if (this.reason === null) return;
+      if (hasSaid || context.seeds.hosts().some(({ host }) => host === member.host)) this.#judge();
     });
   }
 
@@ -59,7 +61,7 @@ export class ShutOut {
     if (this.reason === null && isNew) this.#askOthers();
   }
 
-  /** The members of a large cluster share the search for its seeds, so each would need minutes to hear from most. */
+  /** The members of a large cluster share the search for its seeds and lost members, so each would need minutes to hear from most. */
   #askOthers(): void {
     const heard = new Set(this.#answers.values().map(({ host }) => host));
     for (const address of withoutMembers(this.#context.table, this.#asked()))
@@ -67,11 +69,11 @@ export class ShutOut {
         this.#requests.ask(address);
   }
 
-  /** Those whose word counts: the seeds or, if there are none, the members that we have known. */
+  /** Those whose word counts. An address of the other IP family may be the twin of another. */
   #asked(): Address[] {
-    const { rejoin, seeds } = this.#context;
-    const hosts = seeds.hosts();
-    return hosts.length > 0 ? hosts : [...this.#memberAddresses(), ...rejoin.lost.addresses()];
+    const { local, rejoin, seeds } = this.#context;
+    const all = [...seeds.hosts(), ...this.#memberAddresses(), ...rejoin.lost.addresses()];
+    return all.filter(({ host }) => host.includes(':') === local.address.host.includes(':'));
   }
 
   #memberAddresses(): Address[] {
@@ -89,10 +91,10 @@ export class ShutOut {
     const members = Map.groupBy(this.#memberAddresses(), hostOf);
     const hosts = [...new Set(this.#asked().map(hostOf))];
     // A host with several workers speaks with the voice of most of them.
-    const saying = hosts.filter(
-      (host) => (against.get(host)?.length ?? 0) > (members.get(host)?.length ?? 0),
-    );
-    const isOut = 2 * saying.length > hosts.length;
+    const voiceOf = (host: string): number =>
+      (against.get(host)?.length ?? 0) - (members.get(host)?.length ?? 0);
+    const saying = hosts.filter((host) => voiceOf(host) > 0);
+    const isOut = saying.length > hosts.filter((host) => voiceOf(host) < 0).length;
     if (isOut === (this.reason !== null)) return;
     this.reason = isOut
       ? `the members at ${listed(saying.sort())} say that its key ${answers[0]?.fingerprint} is revoked, so it gets none of their writes`

@@ -12,6 +12,7 @@ import { NEW, OLD } from '../../support/key-events.ts';
 import { slow } from '../../support/slow.ts';
 
 const at = (number: number, port = 7946): Address => ({ host: `10.0.0.${number}`, port });
+const TWIN: Address = { host: 'fd00::2', port: 7946 };
 const ignore = (): void => undefined;
 
 /** The lone member at the first of three seeds, which has the key OLD, and the hosts that it asks. */
@@ -22,7 +23,8 @@ function lone(): [ShutOut, string[]] {
     events: { listeners: { on: ignore } },
     local: { address: at(1) },
     ports: { transport: { interfaceAddresses: () => [] } },
-    seeds: { hosts: () => [at(1), at(2), at(3)] },
+    rejoin: { lost: { addresses: () => [] } },
+    seeds: { hosts: () => [at(1), at(2), at(3), TWIN] },
     table: { all: () => [{ address: at(1), state: 'alive' }] },
   };
   const keys = onStart({ list: [OLD], isHandWritten: false, saved: null }, NO_MOMENT);
@@ -34,6 +36,12 @@ test('one seed that repeats its answer makes a member ask the others once', () =
   const [shutOut, asked] = lone();
   for (let count = 0; count < 3; count += 1) shutOut.heard(at(2), OLD.fingerprint);
   assert.deepEqual([shutOut.reason, asked], [null, ['10.0.0.3']]);
+});
+
+test('a seed that answers over both IP families has one voice', () => {
+  const [shutOut] = lone();
+  for (const from of [at(2), TWIN]) shutOut.heard(from, OLD.fingerprint);
+  assert.equal(shutOut.reason, null);
 });
 
 slow('the oldest of 4,097 answers counts only once it is given again', () => {

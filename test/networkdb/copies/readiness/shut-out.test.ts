@@ -80,6 +80,42 @@ slow('it stays joining on all networks when the others stop, or fall silent', as
   });
 });
 
+slow('it finds out although it is one of two seeds, or some seeds are dead', async () => {
+  for (const seeds of [[1], [2, 3], upTo(5)])
+    await simulate({}, async (world) => {
+      const all = await startHolders(world, upTo(3), seedsOf(seeds));
+      await revokeWithout(world, all.slice(2), all[0]);
+      await world.sleep(30_000);
+      assert.deepEqual(all.map(isJoining), [false, false, true]);
+    });
+});
+
+slow('new processes with the revoked key do not make it ready', async () => {
+  await simulate({}, async (world) => {
+    const [, , c] = await shutOutThird(world);
+    for (const at of [4, 5]) await startService(world, at, seedsOf(upTo(3)));
+    await world.sleep(60_000);
+    assert.deepEqual([c.db.members().length, isJoining(c)], [3, true]);
+  });
+});
+
+slow('it saves no key, even after the others have stopped or been forgotten', async () => {
+  await simulate({}, async (world) => {
+    const [a, b, c] = await shutOutThird(world);
+    const refused = async (): Promise<void> =>
+      assert.rejects(c.db.rotateKey({ revoke: true, save: () => assert.fail('saved') }), {
+        code: 'ERR_ROTATION_BLOCKED',
+        message: /is revoked.*: call a member that has the current key$/,
+      });
+    await refused();
+    await a.db.rotateKey({ revoke: true, save: () => undefined });
+    await a.db.stop();
+    await c.db.forget(b.db.name);
+    await world.sleep(20_000);
+    await refused();
+  });
+});
+
 slow('a whole side of a large cluster finds out within seconds', async () => {
   await simulate({}, async (world) => {
     const all = await startHolders(world, upTo(21), seedsOf(upTo(21)));
@@ -136,4 +172,14 @@ slow('nor does one seed that calls its key revoked, with however many workers', 
       cutOff(world, 0);
       await staysReady(world, good);
     });
+});
+
+slow('nor does their only seed, if it revokes the key alone', async () => {
+  await simulate({}, async (world) => {
+    const [{ db }, ...good] = await startHolders(world, upTo(3), seedsOf([1]));
+    db.keyring.add(NEW);
+    db.keyring.use(NEW);
+    db.keyring.remove(OLD);
+    await staysReady(world, good);
+  });
 });
