@@ -1,10 +1,6 @@
 import type { KeptTableEvent } from '../../src/codec/index.ts';
-import {
-  asKeyspace,
-  decodeGossip,
-  decodeTableEvent,
-  encodeTableEventMessage,
-} from '../../src/codec/index.ts';
+import { asKeyspace, decodeGossip, encodeTableEventMessage } from '../../src/codec/index.ts';
+import { decodeTableEvent } from '../../testkit/peers/messages.ts';
 import { PLAIN } from '../../testkit/plain-write.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';

@@ -1,4 +1,5 @@
-import type { AliveMessage, TableEvent } from '../../src/codec/index.ts';
+import type { AliveMessage } from '../../src/codec/index.ts';
+import type { TableEvent } from '../../testkit/peers/messages.ts';
 
 /**
  * The test data, identical to that in `go/codec.go`. Events take 241 bytes in a compound and resemble Docker's: keys of

@@ -1,7 +1,6 @@
 import {
   encodeBulkSync,
   encodeCompoundMessage,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../src/codec/index.ts';
@@ -10,6 +9,7 @@ import { Network } from '../../src/networkdb/index.ts';
 import type { Address } from '../../src/runtime/index.ts';
 import { FakeCluster } from '../../testkit/peers/fake-membership.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
+import { encodeTableEvent } from '../../testkit/peers/messages.ts';
 import { eventOf, NETWORK, nodeName, TABLE } from '../framework/workload.ts';
 
 /** Two nodes on one network without sockets, to measure only the table layer. */

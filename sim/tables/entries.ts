@@ -1,10 +1,6 @@
-import {
-  compoundPartBytes,
-  encodeTableEvent,
-  GOSSIP_TYPE,
-  wrapGossip,
-} from '../../src/codec/index.ts';
+import { compoundPartBytes, GOSSIP_TYPE, wrapGossip } from '../../src/codec/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
+import { encodeTableEvent } from '../../testkit/peers/messages.ts';
 import type { TableCluster, TableNode } from './cluster.ts';
 import { NETWORK, TABLE, tableOf } from './cluster.ts';
 

@@ -1,11 +1,9 @@
 import type { Wire, WireName } from '../../src/codec/index.ts';
 import {
   CodecError,
-  compoundParts,
   createWire,
   decodeGossip,
   decodeStraightPacket,
-  decodeTableEvent,
   GOSSIP_TYPE,
   isKeyMessage,
   Keyring,
@@ -13,6 +11,7 @@ import {
   splitCompound,
   wireKeyLengths,
 } from '../../src/codec/index.ts';
+import { compoundParts, decodeTableEvent } from '../../testkit/peers/messages.ts';
 
 /**
  * Classifies the bytes of a captured packet by purpose. Envelope bytes are divided in proportion to the messages

@@ -3,8 +3,8 @@ import type {
   PacketMessage,
   PushPullNode,
   StreamMessage,
-  TableEvent,
 } from '../../src/codec/index.ts';
+import type { TableEvent } from '../../testkit/peers/messages.ts';
 
 /** Seed values for each kind of message: a typical one, one with boundary values, and a nearly empty one. */
 

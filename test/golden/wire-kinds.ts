@@ -11,7 +11,6 @@ import type {
   StreamMessage,
   StreamOpener,
   StreamSealer,
-  TableEvent,
   Wire,
   WriteAck,
 } from '../../src/codec/index.ts';
@@ -21,7 +20,6 @@ import {
   GoRecordSealer,
 } from '../../src/codec/memberlist-wire/records.ts';
 import {
-  compoundParts,
   compressLzw,
   createWire,
   decodeBulkSync,
@@ -29,10 +27,8 @@ import {
   decodeLinkGreeting,
   decodeLinkRecord,
   decodeNetworkEvent,
-  decodeNetworkPushPull,
   decodeNews,
   decodeNodeEvent,
-  decodeTableEvent,
   decodeWriteAck,
   decompressLzw,
   encodeBulkSync,
@@ -41,12 +37,10 @@ import {
   encodeFailedMembers,
   encodeLinkGreeting,
   encodeNetworkEvent,
-  encodeNetworkPushPull,
   encodeNews,
   encodeNodeEvent,
   encodeStops,
   encodeWipes,
-  encodeTableEvent,
   encodeWriteAck,
   joinNetworkPushPull,
   keyFingerprint,
@@ -70,6 +64,14 @@ import { withKeyIds } from '../../src/cluster/key-state/key-ids.ts';
 import type { KeyMessage } from '../../src/cluster/key-state/key-message.ts';
 import { encodeCapabilities } from '../../src/networkdb/index.ts';
 import { decodeCapabilities } from '../../testkit/capabilities.ts';
+import type { TableEvent } from '../../testkit/peers/messages.ts';
+import {
+  compoundParts,
+  decodeNetworkPushPull,
+  decodeTableEvent,
+  encodeNetworkPushPull,
+  encodeTableEvent,
+} from '../../testkit/peers/messages.ts';
 
 /*
  * Encoders and decoders for each kind of value that a release has sent. Keep a kind while the last release

@@ -1,18 +1,17 @@
-import type { BulkSync, TableEvent } from '../../src/codec/index.ts';
+import type { BulkSync } from '../../src/codec/index.ts';
 import {
-  compoundParts,
   decodeBulkSync,
   decodeGossip,
   decodeNetworkEvent,
-  decodeTableEvent,
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../src/codec/index.ts';
 import type { Address } from '../../src/runtime/index.ts';
+import type { TableEvent } from './messages.ts';
+import { compoundParts, decodeTableEvent, encodeTableEvent } from './messages.ts';
 import type { FakeNode } from './fake-membership.ts';
 import { decode, encode, FakeCluster } from './fake-membership.ts';
 

@@ -1,8 +1,9 @@
-import { encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
+import { GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
 import { Memberlist } from '../../../src/cluster/index.ts';
 import type { EntryAddress } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
+import { encodeTableEvent } from '../../../testkit/peers/messages.ts';
 import { isPrivate } from '../promises/owned.ts';
 import { nth } from '../service/caller.ts';
 import type { Fleet } from './fleet.ts';

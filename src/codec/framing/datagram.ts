@@ -155,14 +155,8 @@ export function addChecksum(message: Uint8Array): Uint8Array {
 /**
  * Verifies and removes the checksum in front of a message, if there is one.
  *
- * @returns a view of the message, or the input if it has no checksum
- * @throws CodecError `ERR_CODEC_CHECKSUM` on a mismatch, `ERR_CODEC_TRUNCATED` for a truncated header
+ * @returns a view of the message, the input if it has no checksum, or a Refusal for a mismatch or a truncated header
  */
-export function removeChecksum(bytes: Uint8Array): Uint8Array {
-  return accepted(takeChecksum(bytes));
-}
-
-/** Like {@link removeChecksum}, but returns a Refusal instead of throwing. */
 export function takeChecksum(bytes: Uint8Array): Uint8Array | Refusal {
   if (bytes[0] !== MESSAGE_TYPE.checksum) return bytes;
   if (bytes.length < CHECKSUM_HEADER_BYTES) return TRUNCATED_CHECKSUM;

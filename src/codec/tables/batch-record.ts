@@ -16,7 +16,7 @@ import { TableEventReader, writeTableEvent } from './table-event.ts';
 
 const VERSION = 1;
 
-/** Encodes the writes of a batch. @throws as `encodeTableEvent` */
+/** Encodes the writes of a batch. @throws as `encodeTableEventMessage` */
 export function encodeBatchRecord(writes: Iterable<KeptTableEvent>): Uint8Array {
   const out = new ByteWriter(new Uint8Array(256)).byte(VERSION);
   const begin = (bodyBytes: number): ByteWriter => out.varint(bodyBytes);

@@ -99,7 +99,7 @@ export class BulkSyncWriter {
    * @param event - must not change afterwards
    * @returns about the size that it has as a message by itself. A run saves little once it is compressed, so that size
    * stays the measure of a sync's progress
-   * @throws as `encodeTableEvent`
+   * @throws as `encodeTableEventMessage`
    */
   addTableEvent(event: KeptTableEvent): number {
     const last = this.#last;

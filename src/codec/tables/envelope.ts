@@ -139,17 +139,6 @@ export function writePartHeader(out: ByteWriter, partLength: number): ByteWriter
   return out.numberField(PART_TAG, fieldBytes(partLength)).numberField(PART_TAG, partLength);
 }
 
-/**
- * Lazily yields views of a compound's parts, in order.
- *
- * @param data - the body of a GossipMessage of type compound
- * @throws CodecError on reaching an invalid part, after yielding the earlier ones
- */
-export function* compoundParts(data: Uint8Array): Generator<Uint8Array, void, void> {
-  const parts = new CompoundReader(data);
-  while (parts.next()) yield parts.view();
-}
-
 /** A cursor over a compound's parts. It exposes offsets instead of allocating views. */
 export class CompoundReader {
   readonly bytes: Uint8Array;
@@ -157,13 +146,13 @@ export class CompoundReader {
   end = 0;
   readonly #reader: FieldReader;
 
-  /** @param data - as for {@link compoundParts} */
+  /** @param data - the body of a GossipMessage of type compound */
   constructor(data: Uint8Array) {
     this.bytes = plainBytes(data);
     this.#reader = new FieldReader(this.bytes);
   }
 
-  /** Goes to the next part. @returns whether there is one @throws as {@link compoundParts} */
+  /** Goes to the next part. @returns whether there is one @throws CodecError if it is invalid */
   next(): boolean {
     const reader = this.#reader;
     try {

@@ -7,7 +7,6 @@ import type { KeptTableEvent } from '../../../src/codec/index.ts';
 import {
   asKeyspace,
   BulkSyncWriter,
-  compoundParts,
   decodeBulkSync,
   decodeGossip,
   encodeTableEventMessage,
@@ -17,6 +16,7 @@ import {
   TableRunReader,
   wrapGossip,
 } from '../../../src/codec/index.ts';
+import { compoundParts } from '../../../testkit/peers/messages.ts';
 import { slow } from '../../support/slow.ts';
 
 const PLAIN: KeptTableEvent = {

@@ -11,7 +11,6 @@ import {
   MAX_COMPOUND_NESTING,
   MAX_PARTS_PER_PACKET,
   MESSAGE_TYPE,
-  removeChecksum,
   requireLabel,
   ringKeyOf,
   splitCompound,
@@ -20,6 +19,7 @@ import {
 import { decodeKeyBody, encodeKeyBody } from '../../../src/cluster/key-state/key-body.ts';
 import { NO_ROTATION } from '../../../src/cluster/key-state/key-message.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';
+import { removeChecksum } from '../../../testkit/peers/messages.ts';
 import { PACKET_MESSAGES, joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 import { wireOf } from '../wires.ts';

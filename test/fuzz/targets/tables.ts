@@ -2,7 +2,6 @@ import type { GossipType } from '../../../src/codec/index.ts';
 import {
   asKeyspace,
   bytesOf,
-  compoundParts,
   decodeBatchRecord,
   decodeBulkSync,
   decodeComparison,
@@ -11,10 +10,8 @@ import {
   decodeJoinNote,
   decodeKeepRequest,
   decodeNetworkEvent,
-  decodeNetworkPushPull,
   decodeNodeEvent,
   decodeWriteAck,
-  decodeTableEvent,
   decodeWritesItem,
   encodeBulkSync,
   encodeComparison,
@@ -24,12 +21,10 @@ import {
   encodeKeepRequest,
   encodeNetworkEvent,
   encodeFailedMembers,
-  encodeNetworkPushPull,
   joinNetworkPushPull,
   readPushPull,
   encodeNodeEvent,
   encodeWriteAck,
-  encodeTableEvent,
   encodeWritesItem,
   GOSSIP_TYPE,
   TableRunReader,
@@ -41,6 +36,13 @@ import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import { expiredStubOf } from '../../../src/networkdb/store/expired-stubs.ts';
 import { withDeadline } from '../../../src/networkdb/store/deadlines.ts';
 import { decodeCapabilities } from '../../../testkit/capabilities.ts';
+import {
+  compoundParts,
+  decodeNetworkPushPull,
+  decodeTableEvent,
+  encodeNetworkPushPull,
+  encodeTableEvent,
+} from '../../../testkit/peers/messages.ts';
 import { NETWORK_PUSH_PULL, TABLE_EVENTS, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 

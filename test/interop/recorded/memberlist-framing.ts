@@ -3,7 +3,6 @@ import {
   encodeCompound,
   Keyring,
   labelHeader,
-  removeChecksum,
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
@@ -23,6 +22,7 @@ import { GoPacketCodec } from '../../../src/codec/memberlist-wire/packet.ts';
 import { AES_KEY_LENGTHS } from '../../../src/codec/keys/keyring.ts';
 import { accepted } from '../../../src/codec/errors.ts';
 import { compressMessage } from '../../../testkit/peers/compress.ts';
+import { removeChecksum } from '../../../testkit/peers/messages.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 

@@ -1,20 +1,23 @@
-import type { TableEvent, WireTime } from '../../../src/codec/index.ts';
+import type { WireTime } from '../../../src/codec/index.ts';
 import {
-  compoundParts,
   decodeBulkSync,
   decodeGossip,
   decodeNetworkEvent,
-  decodeNetworkPushPull,
   decodeNodeEvent,
-  decodeTableEvent,
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
-  encodeNetworkPushPull,
   encodeNodeEvent,
-  encodeTableEvent,
   wrapGossip,
 } from '../../../src/codec/index.ts';
+import type { TableEvent } from '../../../testkit/peers/messages.ts';
+import {
+  compoundParts,
+  decodeNetworkPushPull,
+  decodeTableEvent,
+  encodeNetworkPushPull,
+  encodeTableEvent,
+} from '../../../testkit/peers/messages.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 

@@ -7,13 +7,13 @@ import {
   encodeComparison,
   encodeCompoundMessage,
   encodeNodeEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   MAX_COMPARED_RANGES,
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { keyspaceOf } from '../../../src/networkdb/store/keyspaces.ts';
+import { encodeTableEvent } from '../../../testkit/peers/messages.ts';
 import type { Scene, Walks } from '../scene.ts';
 import { keys } from '../scene.ts';
 import { sendToTables, strangerIn } from '../stranger.ts';

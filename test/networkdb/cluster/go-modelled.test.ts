@@ -8,7 +8,6 @@ import {
   decodeBulkSync,
   decodeGossip,
   encodeNetworkEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
@@ -17,6 +16,7 @@ import { SeededRandom, Ticker } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
+import { encodeTableEvent } from '../../../testkit/peers/messages.ts';
 import { slow } from '../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });

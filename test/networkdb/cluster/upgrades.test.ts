@@ -5,16 +5,13 @@ import { test } from 'node:test';
 
 import {
   asKeyspace,
-  compoundParts,
   decodeBulkSync,
   decodeGossip,
   decodePacketMessage,
-  decodeTableEvent,
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
   encodePacketMessage,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
@@ -23,6 +20,11 @@ import { LOCAL_FEATURES } from '../../../src/networkdb/replica/peers/kinds.ts';
 import { decodeCapabilities } from '../../../testkit/capabilities.ts';
 import { DbCluster } from '../../../testkit/cluster.ts';
 import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
+import {
+  compoundParts,
+  decodeTableEvent,
+  encodeTableEvent,
+} from '../../../testkit/peers/messages.ts';
 import { joinBytes } from '../../codec/support.ts';
 import { slow } from '../../support/slow.ts';
 

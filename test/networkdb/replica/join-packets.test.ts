@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { compoundParts, decodeGossip } from '../../../src/codec/index.ts';
+import { decodeGossip } from '../../../src/codec/index.ts';
 import type { Pings } from '../../../src/memberlist/index.ts';
+import { compoundParts } from '../../../testkit/peers/messages.ts';
 import { BareNode, PACKET_ROOM_BYTES } from '../replication/bare-node.ts';
 
 const messages = (count: number): Uint8Array[] =>

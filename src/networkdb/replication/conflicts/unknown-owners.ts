@@ -1,4 +1,4 @@
-import type { TableEvent } from '../../../codec/index.ts';
+import type { KeptTableEvent } from '../../../codec/index.ts';
 import { NO_HISTORY } from '../../../codec/index.ts';
 import { MAX_RESIDUAL_MS } from '../../config.ts';
 import { neverRewrites } from '../../go/index.ts';
@@ -43,7 +43,7 @@ const MAX_OWNER_LENGTH = 1_400;
 export function handleUnknownOwner(
   state: Context,
   rewrites: Reassertions,
-  write: EntryLocation & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
+  write: EntryLocation & EntryVersion & Pick<KeptTableEvent, 'residualReapSeconds'>,
 ): void {
   const { keyspace, table, key, owner, time, isDeleted, residualReapSeconds } = write;
   const { attachments, localName, nodes } = state;

@@ -6,7 +6,6 @@ import {
   asKeyspace,
   encodeCompoundMessage,
   encodeNetworkEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
@@ -15,6 +14,7 @@ import type { CountedLimit } from '../../../../src/networkdb/node/engine/stats.t
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import { encodeTableEvent } from '../../../../testkit/peers/messages.ts';
 import { slow } from '../../../support/slow.ts';
 
 /* Table limits and the warnings they cause. */

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 
 import type { FailedMemberEntry } from '../../../../src/codec/index.ts';
 import {
-  decodeNetworkPushPull,
   encodeFailedMembers,
   joinNetworkPushPull,
   MAX_FAILED_MEMBERS_BYTES,
@@ -16,6 +15,7 @@ import { FailureReports } from '../../../../src/networkdb/replica/peers/failure-
 import { LONE_MEMBER } from '../../../../src/networkdb/replica/peers/lone-member.ts';
 import { NodeTable } from '../../../../src/networkdb/replica/peers/nodes.ts';
 import { ReaperClock } from '../../../../src/networkdb/store/clocks.ts';
+import { decodeNetworkPushPull } from '../../../../testkit/peers/messages.ts';
 
 const DAY_SECONDS = 86_400;
 const SENDER = { time: 1, node: 'sender' };

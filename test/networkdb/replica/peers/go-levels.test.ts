@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import type { GossipMessage } from '../../../../src/codec/index.ts';
 import {
   asKeyspace,
-  compoundParts,
   decodeBulkSync,
   decodeGossip,
   decodeNetworkEvent,
@@ -18,6 +17,7 @@ import { decodeCapabilities } from '../../../../testkit/capabilities.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import { encode } from '../../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../../testkit/peers/go-node.ts';
+import { compoundParts } from '../../../../testkit/peers/messages.ts';
 
 const NO_BYTES = new Uint8Array(0);
 

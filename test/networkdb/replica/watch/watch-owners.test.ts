@@ -2,16 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Keyspace } from '../../../../src/codec/index.ts';
-import {
-  asKeyspace,
-  encodeTableEvent,
-  GOSSIP_TYPE,
-  wrapGossip,
-} from '../../../../src/codec/index.ts';
+import { asKeyspace, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { encodeTableEvent } from '../../../../testkit/peers/messages.ts';
 import { slow } from '../../../support/slow.ts';
 
 /*

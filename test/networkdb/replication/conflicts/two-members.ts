@@ -1,13 +1,9 @@
-import type { TableEvent } from '../../../../src/codec/index.ts';
-import {
-  asKeyspace,
-  encodeTableEvent,
-  GOSSIP_TYPE,
-  wrapGossip,
-} from '../../../../src/codec/index.ts';
+import { asKeyspace, GOSSIP_TYPE, wrapGossip } from '../../../../src/codec/index.ts';
 import type { EntryLocation } from '../../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import type { TableEvent } from '../../../../testkit/peers/messages.ts';
+import { encodeTableEvent } from '../../../../testkit/peers/messages.ts';
 
 export const at = (key: string): EntryLocation => ({
   keyspace: asKeyspace('prod'),

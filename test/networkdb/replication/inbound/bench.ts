@@ -1,11 +1,10 @@
 // One node, and the messages that tests give it. Its peers exist only as names.
-import type { NetworkEvent, NodeEvent, TableEvent } from '../../../../src/codec/index.ts';
+import type { NetworkEvent, NodeEvent } from '../../../../src/codec/index.ts';
 import {
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
   encodeNodeEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   NO_BYTES,
   wrapGossip,
@@ -16,6 +15,8 @@ import { LOCAL_FEATURES } from '../../../../src/networkdb/replica/peers/kinds.ts
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import type { TableEvent } from '../../../../testkit/peers/messages.ts';
+import { encodeTableEvent } from '../../../../testkit/peers/messages.ts';
 
 export const networkEvent = (event: NetworkEvent): Uint8Array =>
   wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event));

@@ -1,23 +1,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { NetworkEvent, NodeEvent, TableEvent } from '../../../../src/codec/index.ts';
+import type { NetworkEvent, NodeEvent } from '../../../../src/codec/index.ts';
 import {
   asKeyspace,
-  compoundParts,
   decodeBulkSync,
   decodeGossip,
   decodeNetworkEvent,
-  decodeNetworkPushPull,
-  decodeTableEvent,
   encodeBulkSync,
   encodeCompoundMessage,
-  encodeNetworkPushPull,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import type { Change } from '../../../../src/networkdb/index.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import type { TableEvent } from '../../../../testkit/peers/messages.ts';
+import {
+  compoundParts,
+  decodeNetworkPushPull,
+  decodeTableEvent,
+  encodeNetworkPushPull,
+} from '../../../../testkit/peers/messages.ts';
 import {
   bench,
   bulk,

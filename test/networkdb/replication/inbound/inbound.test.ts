@@ -5,13 +5,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import {
   encodeCompoundMessage,
-  encodeNetworkPushPull,
   encodeStraightPacket,
   STRAIGHT_KIND,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import { view } from '../../../../testkit/peers/fake-membership.ts';
+import { encodeNetworkPushPull } from '../../../../testkit/peers/messages.ts';
 import { collectGarbage } from '../../../support/garbage.ts';
 import { slow } from '../../../support/slow.ts';
 import {

@@ -6,15 +6,14 @@ import {
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
-  encodeNetworkPushPull,
   encodeNodeEvent,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import { MAX_ACCEPTED_TIME } from '../../../../src/networkdb/store/clocks.ts';
 import { randomBelow, SeededRandom } from '../../../../src/runtime/index.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { encodeNetworkPushPull, encodeTableEvent } from '../../../../testkit/peers/messages.ts';
 import { smallOr } from '../../../support/slow.ts';
 
 /*

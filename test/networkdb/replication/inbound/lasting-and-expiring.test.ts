@@ -2,13 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { TableEvent } from '../../../../src/codec/index.ts';
 import {
-  compoundParts,
   decodeBulkSync,
   decodeComparison,
   decodeGossip,
-  decodeTableEvent,
   encodeBulkSync,
   encodeCompoundMessage,
   GOSSIP_TYPE,
@@ -17,6 +14,8 @@ import {
 import { withDeadline } from '../../../../src/networkdb/store/deadlines.ts';
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import { encode, view } from '../../../../testkit/peers/fake-membership.ts';
+import type { TableEvent } from '../../../../testkit/peers/messages.ts';
+import { compoundParts, decodeTableEvent } from '../../../../testkit/peers/messages.ts';
 import type { Bench } from './bench.ts';
 import { bench, networkEvent, receive, tableEvent, warningCodes, withLimits } from './bench.ts';
 

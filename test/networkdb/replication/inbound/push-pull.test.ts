@@ -5,8 +5,6 @@ import type { AttachmentEntry } from '../../../../src/codec/index.ts';
 import {
   asKeyspace,
   decodeGossip,
-  decodeNetworkPushPull,
-  encodeNetworkPushPull,
   GOSSIP_TYPE,
   MAX_USER_STATE_BYTES,
   wrapGossip,
@@ -15,6 +13,10 @@ import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import { DbCluster } from '../../../../testkit/cluster.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
+import {
+  decodeNetworkPushPull,
+  encodeNetworkPushPull,
+} from '../../../../testkit/peers/messages.ts';
 import { fullOnly, slow } from '../../../support/slow.ts';
 
 /*

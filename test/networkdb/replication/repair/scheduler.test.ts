@@ -6,13 +6,13 @@ import {
   asKeyspace,
   decodeGossip,
   encodeComparison,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../../src/codec/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../../../testkit/peers/fake-membership.ts';
+import { encodeTableEvent } from '../../../../testkit/peers/messages.ts';
 import { fullOnly, slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ keyspace: asKeyspace('prod'), table: 't', key });

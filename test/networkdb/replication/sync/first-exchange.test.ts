@@ -9,7 +9,6 @@ import {
   encodeBulkSync,
   encodeCompoundMessage,
   encodeNetworkEvent,
-  encodeNetworkPushPull,
   encodeTableEventMessage,
   GOSSIP_TYPE,
   wrapGossip,
@@ -21,6 +20,7 @@ import { simulate } from '../../../../src/simulator/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../../testkit/default-options.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../../../../testkit/peers/fake-membership.ts';
+import { encodeNetworkPushPull } from '../../../../testkit/peers/messages.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import { seedsUpTo, slow, smallOr } from '../../../support/slow.ts';
 import { joinAll } from '../../copies/readiness/replicas.ts';

@@ -12,7 +12,6 @@ import {
   decodeComparison,
   decodeGossip,
   decodeNetworkEvent,
-  decodeTableEvent,
   encodeComparison,
   GOSSIP_TYPE,
   NO_BYTES,
@@ -27,6 +26,7 @@ import type { EntryVersion, StoredEntry } from '../../../../src/networkdb/store/
 import { keyspaceOf } from '../../../../src/networkdb/store/keyspaces.ts';
 import type { Address } from '../../../../src/runtime/index.ts';
 import { StateError } from '../../../../src/runtime/index.ts';
+import { decodeTableEvent } from '../../../../testkit/peers/messages.ts';
 import { PLAIN } from '../../../../testkit/plain-write.ts';
 import type { Announced } from '../bare-node.ts';
 import { BareNode, PACKET_ROOM_BYTES } from '../bare-node.ts';

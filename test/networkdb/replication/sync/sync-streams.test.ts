@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { compoundParts, decodeGossip } from '../../../../src/codec/index.ts';
+import { decodeGossip } from '../../../../src/codec/index.ts';
 import type { Pings } from '../../../../src/memberlist/index.ts';
 import { SyncStreams } from '../../../../src/networkdb/replication/sync/sync-streams.ts';
 import { TimeoutError } from '../../../../src/runtime/index.ts';
 import { dialRefused, dialReset, streamClosed } from '../../../../src/runtime/network/transport.ts';
+import { compoundParts } from '../../../../testkit/peers/messages.ts';
 import type { Announced } from '../bare-node.ts';
 import { BareNode } from '../bare-node.ts';
 import { GO, only } from './scripted-node.ts';

@@ -1,9 +1,7 @@
 import {
   asKeyspace,
-  compoundParts,
   decodeGossip,
   decodeStraightPacket,
-  decodeTableEvent,
   encodeTableEventMessage,
   GOSSIP_TYPE,
 } from '../../../../../src/codec/index.ts';
@@ -13,6 +11,7 @@ import type { Write } from '../../../../../src/networkdb/replica/write.ts';
 import type { FreshList } from '../../../../../src/networkdb/replication/spread/gossip/broadcasts.ts';
 import { GossipSender } from '../../../../../src/networkdb/replication/spread/gossip/gossip.ts';
 import { StraightPackets } from '../../../../../src/networkdb/replication/spread/straight/straight.ts';
+import { compoundParts, decodeTableEvent } from '../../../../../testkit/peers/messages.ts';
 import { PLAIN } from '../../../../../testkit/plain-write.ts';
 import type { Sent } from '../../bare-node.ts';
 import { BareNode } from '../../bare-node.ts';

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../../../src/codec/index.ts';
+import { decodeGossip, GOSSIP_TYPE } from '../../../../../src/codec/index.ts';
 import { ClusterGossip } from '../../../../../src/networkdb/replication/spread/gossip/cluster-gossip.ts';
+import { compoundParts } from '../../../../../testkit/peers/messages.ts';
 import { BareNode, recipientsOf } from '../../bare-node.ts';
 import { withLimits } from '../../inbound/bench.ts';
 
