@@ -3,13 +3,12 @@ import { takeChecksum } from '../../src/codec/framing/datagram.ts';
 import type { AttachmentEntry, NetworkPushPull, WireTime } from '../../src/codec/index.ts';
 import {
   asKeyspace,
-  ByteWriter,
+  bytesOf, ByteWriter,
   CompoundReader,
   encodeAttachments,
   joinNetworkPushPull,
   plainBytes,
   readPushPull,
-  slabCopy,
   TableEventReader,
 } from '../../src/codec/index.ts';
 import { writeTableEvent } from '../../src/codec/tables/table-event.ts';
@@ -78,8 +77,7 @@ const sharedReader = new TableEventReader();
 export function decodeTableEvent(data: Uint8Array): TableEvent {
   const reader = sharedReader.read(plainBytes(data), 0, data.length);
   const { kind, time, owner, keyspace, table, key, residualReapSeconds } = reader;
-  const { bytes, start, end } = reader.valueRange;
-  const value = slabCopy(bytes, start, end);
+  const value = bytesOf(reader.value);
   const plain = { kind, time, owner, network: keyspace, table, key, value, residualReapSeconds };
   const { history, serial } = reader;
   const { seenBefore, blindSince, outlasts, sameSince, createId, absentSince } = history;

@@ -122,10 +122,3 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
 
 /** Node documents that these work on any Uint8Array. */
 export const byteText: Pick<Buffer, 'toString' | 'write'> = Buffer.prototype as Buffer;
-
-/** A byte range that is valid only while its message is being handled. */
-export interface ByteRange {
-  readonly bytes: Uint8Array;
-  readonly start: number;
-  readonly end: number;
-}

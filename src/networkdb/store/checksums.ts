@@ -1,5 +1,5 @@
-import type { ByteRange, KeptBytes, Keyspace } from '../../codec/index.ts';
-import { MAX_TEXT_BYTES, writeUint32 } from '../../codec/index.ts';
+import type { KeptBytes, Keyspace } from '../../codec/index.ts';
+import { MAX_TEXT_BYTES, textAt, writeUint32 } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 
 /*
@@ -72,7 +72,7 @@ export function hashStartOf({ keyspace, owner }: Pick<Hashed, 'keyspace' | 'owne
 /** Hashes an entry. A tombstone's value is ignored. */
 export function hashOf(
   entry: Hashed,
-  value: KeptBytes | ByteRange,
+  value: KeptBytes,
   start: Checksum = hashStartOf(entry),
 ): Checksum {
   mixText(entry.table, start.hashA, start.hashB);
@@ -117,28 +117,13 @@ function mixText(text: string, fromLeft: number, fromRight: number): boolean {
   return allBits < 0x80;
 }
 
-function mixBytes(bytes: Uint8Array, start: number, end: number): void {
-  let a = left | 0;
-  let b = right | 0;
-  for (let i = start; i < end; i += 1) {
-    const byte = bytes[i] as number;
-    a = Math.imul(a ^ byte, LEFT_FACTOR);
-    b = Math.imul(b ^ byte, RIGHT_FACTOR);
-    a ^= a >>> 15;
-    b ^= b >>> 13;
-  }
-  mix(-1 - (end - start), a, b);
-}
-
-function mixValue(value: KeptBytes | ByteRange): void {
-  if (typeof value === 'string') return void mixText(value, left, right);
-  const { bytes, start, end } = ArrayBuffer.isView(value)
-    ? { bytes: value, start: 0, end: value.length }
-    : value;
-  if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
+function mixValue(bytes: KeptBytes): void {
+  if (typeof bytes === 'string') return void mixText(bytes, left, right);
+  const end = bytes.length;
+  if (end <= MAX_TEXT_BYTES) return mixValue(textAt(bytes, 0, end));
   // A long value is never stored as text, so it can be hashed four bytes at a time.
   const view = new DataView(bytes.buffer, bytes.byteOffset, end);
-  let at = start;
+  let at = 0;
   let a = left | 0;
   let b = right | 0;
   for (; at + 4 <= end; at += 4) {
@@ -148,7 +133,5 @@ function mixValue(value: KeptBytes | ByteRange): void {
     a ^= a >>> 15;
     b ^= b >>> 13;
   }
-  left = a;
-  right = b;
-  mixBytes(bytes, at, end);
+  mixText(textAt(bytes, at, end), a, b);
 }

@@ -165,10 +165,7 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
   ];
   assert.equal(new Set(hashes.map(({ hashA, hashB }) => `${hashA} ${hashB}`)).size, hashes.length);
   const text = String.fromCharCode(...bytes.subarray(10, 210));
-  const position = { bytes, start: 10, end: 210 };
-  assert.deepEqual(hashOf(one, text), hashOf(one, position));
-  assert.deepEqual(hashOf(one, bytes.subarray(10, 210)), hashOf(one, position));
-  assert.deepEqual(hashOf(one, bytes), hashOf(one, { bytes, start: 0, end: 700 }));
+  assert.deepEqual(hashOf(one, text), hashOf(one, bytes.subarray(10, 210)));
 });
 
 test('hashes keep their values, because members of different versions compare them', () => {
