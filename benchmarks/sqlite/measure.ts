@@ -4,7 +4,7 @@ import type { Figures } from '../framework/bench.ts';
 import { check, checkSame } from '../framework/bench.ts';
 import { rotated } from '../framework/runs.ts';
 import { cpuMs } from '../framework/timing.ts';
-import type { Calls, Side, Value } from './sides.ts';
+import type { Calls, Index, Side, Value } from './sides.ts';
 
 /*
  * The sides take turns in short rounds, in one process. The time is that of the whole process, so it includes the young
@@ -29,6 +29,8 @@ export const valueOf = (id: number): Value & Record<string, unknown> => {
 interface Tables {
   readonly plain: Calls;
   readonly timed: Calls;
+  /** Open only during a job that `indexes`, so that no other write pays for it. */
+  index?: Index;
 }
 
 /** What one call gets: a key that exists, its prefix, a new key, and a number that no other call gets. */
@@ -40,11 +42,13 @@ interface Input {
 }
 
 interface Job {
-  /** Returns a number on which all sides must agree. */
+  /** Returns a number on which all sides must agree, or a promise of it. */
   readonly call: (tables: Tables, input: Input) => unknown;
   /** For a call that visits the whole table on some side: how many entries a round visits. */
   readonly visits?: number;
-  readonly listens?: true;
+  /** Calls `hear` for each change. @returns the function that ends that */
+  readonly listen?: (table: Calls, hear: () => void) => () => unknown;
+  readonly indexes?: true;
 }
 
 function sum<T>(items: Iterable<T>, numberOf: (item: T) => number): number {
@@ -56,9 +60,17 @@ function sum<T>(items: Iterable<T>, numberOf: (item: T) => number): number {
 const idOf = ({ id }: Value): number => id;
 const idIn = ({ value }: { value: Value }): number => value.id;
 
+const NEW_CHANGES = { local: true, existing: false };
+
 const READS: Readonly<Record<string, Job>> = {
   '`get()`': { call: ({ plain }, { key }) => plain.get(key)!.id },
   '`has()`': { call: ({ plain }, { key }) => plain.has(key) },
+  '`waitFor()` of an existing key': { call: ({ plain }, { key }) => plain.waitFor(key).then(idOf) },
+  '`snapshot()` and a `get()`': { call: ({ plain }, { key }) => plain.snapshot().get(key)!.id },
+  '`index()`, 10 by term': {
+    call: ({ index }, { prefix }) => sum(index!.get(prefix), idIn),
+    indexes: true,
+  },
   '`size`': { call: ({ plain }) => plain.size, visits: 1_000_000 },
   '`count()`': { call: ({ plain }) => plain.count(), visits: 1_000_000 },
   '`count()` of 10 by prefix': { call: ({ plain }, { prefix }) => plain.count({ prefix }) },
@@ -90,7 +102,20 @@ const WRITES: Readonly<Record<string, Job>> = {
   '`update()`': { call: ({ plain }, { key, id }) => plain.update(key, valueOf(id)) },
   '`set()` with a listener': {
     call: ({ plain }, { key, id }) => plain.set(key, valueOf(id)),
-    listens: true,
+    listen: (table, hear) => {
+      const subscription = table.subscribe(hear, NEW_CHANGES);
+      return () => subscription.close();
+    },
+  },
+  '`set()` with a `watch()`': {
+    call: ({ plain }, { key, id }) => plain.set(key, valueOf(id)),
+    listen: (table, hear) => {
+      const changes = table.watch(NEW_CHANGES);
+      const reading = (async () => {
+        while ((await changes.next()).done !== true) hear();
+      })();
+      return () => Promise.all([changes.return?.(), reading]);
+    },
   },
   '`set()` with a ttl': { call: ({ timed }, { key, id }) => timed.set(key, valueOf(id)) },
   '`touch()`': { call: ({ timed }, { key, id }) => timed.touch(key, { ttlMs: 2 * TTL_MS + id }) },
@@ -118,17 +143,17 @@ async function filled(side: Side, name: string, keys: readonly string[]): Promis
 async function playRound(job: Job, side: Side, tables: Tables, inputs: readonly Input[]) {
   const isWrite = Object.values(WRITES).includes(job);
   let [result, heard] = [0, 0];
-  const hear = (change: object): void => void (heard += Number('value' in change));
-  const listener = job.listens && tables.plain.subscribe(hear, { local: true, existing: false });
+  const stop = job.listen?.(tables.plain, () => (heard += 1));
   const before = cpuMs();
   for (let at = 0; at < inputs.length; at += 1) {
-    result += Number(job.call(tables, inputs[at]!) ?? 0);
-    if (listener && at % 100 === 99) await nextTurn();
+    const made = job.call(tables, inputs[at]!);
+    result += Number((made instanceof Promise ? await made : made) ?? 0);
+    if (stop && at % 100 === 99) await nextTurn();
   }
   if (isWrite) await side.settle().then(() => nextTurn());
-  for (let turn = 0; listener && heard < inputs.length && turn < CALLS; turn += 1) await nextTurn();
+  for (let turn = 0; stop && heard < inputs.length && turn < CALLS; turn += 1) await nextTurn();
   const usedMs = cpuMs() - before;
-  listener?.close();
+  await stop?.();
   return { result: result + heard, usedMs };
 }
 
@@ -155,6 +180,8 @@ export async function measure(
   for (const [title, job] of Object.entries(JOBS).filter(([each]) => only.test(each))) {
     const calls = Math.min(size, job.visits ? Math.ceil(job.visits / size) : CALLS);
     const times = players.map((): number[] => []);
+    for (const { tables } of job.indexes ? players : [])
+      tables.index = tables.plain.index((_, key) => key.slice(0, -1));
     for (let round = 0; round < WARM_ROUNDS + ROUNDS; round += 1) {
       const inputs = Array.from({ length: calls }, (_, at): Input => {
         const key = keyOf(((round * calls + at) * 7_919) % size);
@@ -173,6 +200,7 @@ export async function measure(
       }
       check(results.size === 1, `the same from all sides for ${title}`);
     }
+    for (const { tables } of job.indexes ? players : []) tables.index!.close();
     // Each side's dearest round is left out, because a full collection is charged to whichever side it meets.
     for (const [at, all] of times.entries())
       players[at]!.figures[title] =

@@ -1,3 +1,4 @@
+import { EventEmitter, on } from 'node:events';
 import { DatabaseSync } from 'node:sqlite';
 
 import type { KeyRange, Network, TableOptions, WriteOptions } from '../../src/index.ts';
@@ -12,7 +13,12 @@ export interface Value {
 type Entry = { readonly key: string; readonly value: Value };
 type Range = Pick<KeyRange, 'prefix'>;
 
-/** The calls of a table that SQLite has a match for. */
+export interface Index {
+  get(term: string): readonly Entry[];
+  close(): void;
+}
+
+/** The calls of a table. */
 export interface Calls {
   readonly size: number;
   get(key: string): Value | undefined;
@@ -29,6 +35,10 @@ export interface Calls {
   ownEntries(range: Range): Iterable<Entry>;
   forEach(callback: (value: Value) => void): void;
   subscribe(listener: (change: object) => void, options: object): { close(): void };
+  watch(options: object): AsyncIterableIterator<unknown>;
+  waitFor(key: string): Promise<Value>;
+  snapshot(): Pick<Calls, 'get'>;
+  index(termOf: (value: Value, key: string) => string): Index;
 }
 
 export interface Side {
@@ -66,6 +76,7 @@ function sqliteTable(db: DatabaseSync, name: string, ttlMs: number | undefined):
   const [size, all] = [sql('select count(*) c from $'), sql('select v from $')];
   const [count, keys, values] = [inRange('count(*) c'), inRange('k'), inRange('v')];
   const [entries, own] = [inRange('k, v'), inRange('k, v', 'and o is null')];
+  const [begin, commit] = [sql('begin'), sql('commit')];
   const parse = (text: unknown): Value => JSON.parse(text as string) as Value;
   const read = (key: string): Value | undefined => {
     const row = get.get(key);
@@ -104,6 +115,32 @@ function sqliteTable(db: DatabaseSync, name: string, ttlMs: number | undefined):
     subscribe: (added) => {
       listener = added;
       return { close: () => (listener = null) };
+    },
+    watch: () => {
+      const emitter = new EventEmitter().on('removeListener', () => (listener = null));
+      listener = (change) => emitter.emit('change', change);
+      return on(emitter, 'change');
+    },
+    waitFor: async (key) => read(key)!,
+    // A read transaction is the nearest match. It serves one read.
+    snapshot: () => {
+      begin.run();
+      return {
+        get: (key) => {
+          const value = read(key);
+          commit.run();
+          return value;
+        },
+      };
+    },
+    index: (termOf) => {
+      db.function(`${name}_term`, { deterministic: true }, (text, key) => termOf(parse(text), key as string));
+      db.exec(`create index ${name}_i on ${name}(${name}_term(v, k))`);
+      const find = sql(`select k, v from $ where ${name}_term(v, k) = ?`);
+      return {
+        get: (term) => find.all(term).map(entryOf),
+        close: () => db.exec(`drop index ${name}_i`),
+      };
     },
   };
 }
