@@ -134,7 +134,9 @@ function sqliteTable(db: DatabaseSync, name: string, ttlMs: number | undefined):
       };
     },
     index: (termOf) => {
-      db.function(`${name}_term`, { deterministic: true }, (text, key) => termOf(parse(text), key as string));
+      db.function(`${name}_term`, { deterministic: true }, (text, key) =>
+        termOf(parse(text), key as string),
+      );
       db.exec(`create index ${name}_i on ${name}(${name}_term(v, k))`);
       const find = sql(`select k, v from $ where ${name}_term(v, k) = ?`);
       return {

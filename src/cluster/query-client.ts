@@ -117,14 +117,14 @@ export class QueryClient {
    * @returns the lines of the answer as they arrive
    * @throws GossipError if the member is unreachable, refuses, or closes the stream early
    */
-  async *ask(
+  ask(
     at: Address,
     query: Query,
     timeoutMs: number | null = ANSWER_MS,
     { body = [], signal }: { body?: readonly AnswerLine[]; signal?: AbortSignal } = {},
   ): AsyncGenerator<AnswerLine, void> {
-    if (this.#isHere(at)) return yield* this.#parts.queries.answerHere(query, body);
-    yield* askMember(this.#parts, at, query, timeoutMs, { body, signal });
+    if (this.#isHere(at)) return this.#parts.queries.answerHere(query, body);
+    return askMember(this.#parts, at, query, timeoutMs, { body, signal });
   }
 
   /** Returns the client's clock time in milliseconds. */

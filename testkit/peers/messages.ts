@@ -3,7 +3,8 @@ import { takeChecksum } from '../../src/codec/framing/datagram.ts';
 import type { AttachmentEntry, NetworkPushPull, WireTime } from '../../src/codec/index.ts';
 import {
   asKeyspace,
-  bytesOf, ByteWriter,
+  bytesOf,
+  ByteWriter,
   CompoundReader,
   encodeAttachments,
   joinNetworkPushPull,

@@ -4,7 +4,7 @@ import type { Judged, Objection } from '../judges.ts';
 import { adviceOn, excusedText, objectionText } from '../judges.ts';
 
 /** A change, with its line in the backup, and whether the key has that value already. A delete has neither. */
-type Line = Judged & { readonly line?: number; readonly isUnchanged?: boolean };
+type Line = Judged & { readonly line?: number | undefined; readonly isUnchanged?: boolean };
 
 /** The first of the values that members cannot read, and the number of all. */
 interface Tally {
