@@ -37,23 +37,15 @@ export function hashOfKey(key: string): number {
 /** A set of items with different keys. */
 export class HashIndex<T extends Keyed> {
   #shards = [new Shard<T>()];
-  /**
-   * The key of the latest lookup, and its hash. A write usually follows a lookup of the same key, and then need not
-   * hash it again.
-   */
-  #lastKey = '';
-  #lastHash = hashOfKey('');
 
   get(key: string): T | undefined {
     const hash = hashOfKey(key);
-    this.#lastKey = key;
-    this.#lastHash = hash;
     return this.#shardOf(hash).get(hash, key);
   }
 
   /** @returns the item with the same key that it replaces */
   set(item: T): T | undefined {
-    const hash = item.key === this.#lastKey ? this.#lastHash : hashOfKey(item.key);
+    const hash = hashOfKey(item.key);
     const shard = this.#shardOf(hash);
     const replaced = shard.set(hash, item);
     if (shard.size > MAX_UNSHARDED && this.#shards.length === 1) {
