@@ -67,8 +67,6 @@ export function encodeTableEvent(event: TableEvent): Uint8Array {
   return writeTableEvent(kept, (bodyBytes) => new ByteWriter(new Uint8Array(bodyBytes))).bytes;
 }
 
-const sharedReader = new TableEventReader();
-
 /**
  * Reads a table event.
  *
@@ -76,7 +74,7 @@ const sharedReader = new TableEventReader();
  * @throws CodecError for invalid input
  */
 export function decodeTableEvent(data: Uint8Array): TableEvent {
-  const reader = sharedReader.read(plainBytes(data), 0, data.length);
+  const reader = new TableEventReader().read(plainBytes(data), 0, data.length);
   const { kind, time, owner, keyspace, table, key, residualReapSeconds } = reader;
   const value = bytesOf(reader.value);
   const plain = { kind, time, owner, network: keyspace, table, key, value, residualReapSeconds };
