@@ -1,6 +1,7 @@
 import type { ChangeLine } from '../../networkdb/index.ts';
 import { GossipError } from '../../runtime/index.ts';
 import type { Received } from '../survey/index.ts';
+import { isOfRecords } from '../survey/index.ts';
 import type { Cluster } from './connect.ts';
 import type { Holder } from './holders.ts';
 
@@ -37,7 +38,7 @@ export async function readChanges(
   guard().then(end, end);
   try {
     const changes = client.ask(via, { ask: 'watch', ...about }, null, { signal: over.signal });
-    for await (const line of changes) await onChange(line);
+    for await (const line of changes) if (!isOfRecords(line)) await onChange(line);
   } catch (error) {
     if (!(error instanceof GossipError) || error.message.includes('refuses to answer')) throw error;
   } finally {

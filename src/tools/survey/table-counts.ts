@@ -4,6 +4,7 @@ import { collect, mapSome } from './asking.ts';
 import type { Read } from './fields.ts';
 import { flag, number, optional, shape, text } from './fields.ts';
 import type { Surveyed } from './surveyed.ts';
+import { isOfRecords } from './v3/batch-records.ts';
 
 /** A table and how complete its copies are. */
 export interface TableCount {
@@ -64,7 +65,7 @@ export async function countTables(
         });
         names.add(name);
         if (line.members === 0) keepers.add(name);
-        if (line.table === null) continue;
+        if (line.table === null || isOfRecords(line)) continue;
         const copies = tables.getOrInsertComputed(line.table, () => new Map());
         // A kept table has a line for each of its writers.
         const entries = line.entries + (copies.get(name)?.entries ?? 0);

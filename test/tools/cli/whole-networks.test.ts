@@ -134,24 +134,23 @@ slow('import sends no entry that all members have, but one whose deadline differ
   await shop.close();
 });
 
-slow(
-  "a backup has a batch's writes but not its record, and an import writes no record",
-  async () => {
-    const shop = await Shop.of(2);
-    const { db } = shop.node(1);
-    db.network('shop')!.batch(() => {
-      for (const name of ['a', 'b']) table(shop, 1, name).set('k', '');
-    });
-    const input = (await Array.fromAsync(db.export())).join('');
-    const saved = await readExport(encoded(input));
-    assert.deepEqual(
-      saved.map((it) => it.table),
-      ['a', 'b'],
-    );
-    assert.equal((await shop.run(['export'])).output, input);
-    const forged = input.replace('"a"', JSON.stringify(BATCH_TABLE));
-    await assert.rejects(db.import(forged), { code: 'ERR_NAME_INVALID' });
-    assert.equal((await shop.run(['import', 'file'], { input: forged })).exitCode, 2);
-    await shop.close();
-  },
-);
+slow("a backup has a batch's writes but not its record, and an import skips one", async () => {
+  const shop = await Shop.of(2);
+  const { db } = shop.node(1);
+  db.network('shop')!.batch(() => {
+    for (const name of ['a', 'b']) table(shop, 1, name).set('k', '');
+  });
+  const input = (await Array.fromAsync(db.export())).join('');
+  const saved = await readExport(encoded(input));
+  assert.deepEqual(
+    saved.map((it) => it.table),
+    ['a', 'b'],
+  );
+  assert.equal((await shop.run(['export'])).output, input);
+  const forged = input.replace('"a"', JSON.stringify(BATCH_TABLE));
+  assert.deepEqual(await shop.settle(db.import(forged)), { created: 0, updated: 0, deleted: 0 });
+  const { exitCode, output } = await shop.run(['import', 'file'], { input: forged });
+  assert.equal(exitCode, 0);
+  assert.match(output, /0 created, 0 updated, 0 deleted, 1 unchanged/);
+  await shop.close();
+});

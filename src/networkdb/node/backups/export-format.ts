@@ -1,4 +1,5 @@
 import { decodePieces, excerpt, splitLines, utf8Length } from '../../../runtime/index.ts';
+import { BATCH_TABLE } from '../../store/batches.ts';
 import { MAX_NAME_BYTES } from '../../store/names.ts';
 import { JsonMistake, readFields } from './exact-json.ts';
 
@@ -181,6 +182,8 @@ export class ExportReader {
       this.#place = 'after';
       return null;
     }
+    // The command of 3.0 takes the records of batches for entries.
+    if (fields['table'] === BATCH_TABLE) return null;
     const problem = problemOf(fields, this.#maxValueBytes);
     if (problem !== null) this.#fail(problem);
     return Object.assign(fields as unknown as SavedEntry, { line: this.#line });
