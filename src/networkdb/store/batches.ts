@@ -1,11 +1,13 @@
 import type { KeptTableEvent, TableEventReader } from '../../codec/index.ts';
 import { asKeyspace, decodeBatchRecord, encodeBatchRecord } from '../../codec/index.ts';
 import { CodecError } from '../../runtime/index.ts';
+import { hashOf } from './checksums.ts';
 import { payloadOf } from './deadlines.ts';
 import type { EntryLocation, EntryVersion } from './entry.ts';
 import { isExpiredStub } from './expired-stubs.ts';
 import { isExpiring, isLasting, keyspaceOf, networkOf } from './keyspaces.ts';
 import type { TableLocation } from './map-keys.ts';
+import { serialOfHash } from './version-vectors.ts';
 
 /*
  * A batch (`Network.batch`) is sent and saved as one entry of a hidden, expiring table: its record. The value lists the
@@ -51,6 +53,15 @@ export function recordAddress(network: string, id: number): EntryLocation {
   return { keyspace: keyspaceOf(network, 'network', true), table: BATCH_TABLE, key: String(id) };
 }
 
+/** The id of a record, which ties what `pack` returns to the time and owner of its batch. */
+export function idOf(
+  { time, owner }: Pick<EntryVersion, 'time' | 'owner'>,
+  bytes: Uint8Array,
+): number {
+  const fields = { keyspace: PLAIN, table: '', key: '', owner, time, isDeleted: false };
+  return serialOfHash(hashOf(fields, bytes));
+}
+
 /** Returns the value of a record, without its deadline. The writes' time and owner are left out. */
 export function pack(writes: readonly BatchWrite[]): Uint8Array {
   return encodeBatchRecord(writes.values().map(packed));
@@ -64,17 +75,22 @@ function packed(write: BatchWrite): KeptTableEvent {
   return { kind, time, owner, keyspace, table, key, value, residualReapSeconds, history, serial };
 }
 
-/** Returns the writes of a whole record, or null if it is malformed or from a later release. */
-export function unpack(address: TableLocation, record: EntryVersion): UnpackedWrite[] | null {
+/**
+ * Returns the writes of a whole record, or null if it is malformed or from a later release. A record that was written
+ * again, as by an import of 3.0, has none: with its new time, they would beat the deletes that followed the batch.
+ */
+export function unpack(address: EntryLocation, record: EntryVersion): UnpackedWrite[] | null {
   const { keyspace } = address;
+  const bytes = payloadOf({ keyspace, value: record.value });
   const plain = keyspaceOf(networkOf(keyspace), 'network');
   let writes: TableEventReader[];
   try {
-    writes = decodeBatchRecord(payloadOf({ keyspace, value: record.value }));
+    writes = decodeBatchRecord(bytes);
   } catch (error) {
     if (error instanceof CodecError) return null;
     throw error;
   }
+  if (address.key !== String(idOf(record, bytes))) return [];
   for (const write of writes) {
     if (write.table === BATCH_TABLE) return null;
     write.keyspace = write.keyspace === EXPIRING ? keyspace : plain;

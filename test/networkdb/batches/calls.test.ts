@@ -71,7 +71,9 @@ test('a misused batch throws before anything changes', async () => {
       [/touch/, () => timed.touch('trial')],
       [/nested/, () => here.batch(() => undefined)],
       [/nested/, () => elsewhere.batch(() => undefined)],
-      [/promise/, () => Promise.resolve()],
+      [/synchronous/, () => Promise.resolve()],
+      [/after the batch/, () => void here.flush()],
+      [/after the batch/, () => void (async () => here.flush())().catch(() => undefined)],
     ];
     for (const [message, misuse] of misuses) {
       const run = (): unknown => (keys.set('first', 1), misuse());
@@ -83,14 +85,39 @@ test('a misused batch throws before anything changes', async () => {
       assert.throws(() => here.batch(run), { code: 'ERR_ARGUMENT_INVALID' });
     assert.deepEqual([hasStarted, [...here.tables()]], [false, [['timed', 1]]]);
 
-    const { flushed } = here.batch(() => ({ flushed: here.flush() }));
-    await assert.rejects(flushed, { code: 'ERR_ARGUMENT_INVALID', message: /after the batch/ });
     const leave = (): void => {
       keys.set('first', 1);
       here.leave();
     };
     assert.throws(() => here.batch(leave), { code: 'ERR_NETWORK_NOT_JOINED' });
     assert.equal(recordBytes(world.node('n1')), 0);
+  });
+});
+
+// @shows batches-1
+test('a function that returns a promise changes nothing after an await either', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const [here] = await joinAll(world);
+    const keys = lasting(here, 'keys');
+    const refused = { code: 'ERR_ARGUMENT_INVALID', message: /must be synchronous/ };
+    let calls: Promise<unknown>[] = [];
+    const signUp = async (): Promise<void> => {
+      keys.set('before', 1);
+      await world.sleep(10);
+      const later = [() => keys.set('after', 1), () => setPair(here, 'after'), () => here.flush()];
+      calls = later.map(async (call) => call());
+      await Promise.allSettled(calls);
+      // What the function leaves behind, such as a connection, serves others too.
+      void world.sleep(10).then(() => keys.set('left behind', 1));
+      keys.set('last', 1);
+    };
+    assert.throws(() => here.batch(() => signUp()), refused);
+    keys.set('of the caller', 1);
+    here.batch(() => void world.sleep(5).then(() => keys.set('after a good batch', 1)));
+    await world.sleep(100);
+    assert.deepEqual([...keys.keys()], ['after a good batch', 'left behind', 'of the caller']);
+    assert.equal(calls.length, 3);
+    for (const call of calls) await assert.rejects(call, refused);
   });
 });
 

@@ -2,8 +2,7 @@ import { encodeTableEventMessage, keepBytes, NO_HISTORY } from '../../../codec/i
 import { StateError } from '../../../runtime/index.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { BatchWrite } from '../../store/batches.ts';
-import { pack, RECORD_MS, recordAddress } from '../../store/batches.ts';
-import { hashOf } from '../../store/checksums.ts';
+import { idOf, pack, RECORD_MS, recordAddress } from '../../store/batches.ts';
 import { withDeadline } from '../../store/deadlines.ts';
 import type { EntryLocation, EntryVersion, StoredEntry } from '../../store/entry.ts';
 import { newEntry, OwnerGroup } from '../../store/entry.ts';
@@ -11,7 +10,6 @@ import { isEndNotice } from '../../store/headroom.ts';
 import { isLasting, networkOf, NEVER } from '../../store/keyspaces.ts';
 import { locationKey } from '../../store/map-keys.ts';
 import { entryBytes } from '../../store/table-bytes.ts';
-import { serialOfHash } from '../../store/version-vectors.ts';
 import type { Router } from '../spread/router.ts';
 import { serialOf } from './stamps.ts';
 import { hasHolderOf3 } from './v3/holders.ts';
@@ -41,9 +39,9 @@ interface Writer {
   publish(kind: 'update' | 'delete', address: EntryLocation, version: EntryVersion): void;
 }
 
-/** Throws for a misuse of `Network.batch`. */
-export function refuseBatch(problem: string): never {
-  throw new StateError('ERR_ARGUMENT_INVALID', `batch: ${problem}`, {});
+/** The error for a misuse of `Network.batch`. */
+export function misuse(problem: string): StateError {
+  return new StateError('ERR_ARGUMENT_INVALID', `batch: ${problem}`, {});
 }
 
 /** The writes of a running batch, as entries that are not in the store. */
@@ -53,6 +51,7 @@ export class Batch {
   readonly #entries = new Map<string, StoredEntry>();
   readonly #groups = new Map<string, OwnerGroup>();
   #time = 0;
+  #misuse: StateError | null = null;
 
   constructor(state: Context, network: string) {
     this.#state = state;
@@ -64,13 +63,18 @@ export class Batch {
     return this.#entries.get(locationKey(address));
   }
 
+  /** Throws for a misuse. So will the batch, because an async function between the two would hide the error. */
+  refuse(problem: string): never {
+    throw (this.#misuse = misuse(problem));
+  }
+
   /** @throws StateError `ERR_ARGUMENT_INVALID` unless a batch can write to the table */
   checkTable({ keyspace, table }: EntryLocation): void {
     const network = networkOf(keyspace);
     const name = JSON.stringify(table);
     if (network !== this.#network)
-      refuseBatch(`the table ${name} is on ${network}, but the batch is on ${this.#network}`);
-    if (!isLasting(keyspace)) refuseBatch(`the table ${name} must have lifetime: 'network'`);
+      this.refuse(`the table ${name} is on ${network}, but the batch is on ${this.#network}`);
+    if (!isLasting(keyspace)) this.refuse(`the table ${name} must have lifetime: 'network'`);
   }
 
   add(address: EntryLocation, version: EntryVersion): void {
@@ -84,6 +88,7 @@ export class Batch {
 
   /** Stores and sends the writes, or throws before anything has changed. */
   commit(writer: Writer, router: Router): void {
+    if (this.#misuse !== null) throw this.#misuse;
     if (this.#entries.size === 0) return;
     const state = this.#state;
     const { expiry, localName: owner, replica } = state;
@@ -95,9 +100,10 @@ export class Batch {
       const serial = isDeleted ? 0 : serialOf(state, entry);
       return { keyspace, table, key, time, owner, isDeleted, value, history, serial };
     });
-    const bytes = withDeadline(pack(writes), expiry.now() + RECORD_MS);
+    const packed = pack(writes);
+    const bytes = withDeadline(packed, expiry.now() + RECORD_MS);
     this.#checkSize(bytes.length, 'limits.maxValueBytes', state.options.limits.maxValueBytes);
-    const address = recordAddress(this.#network, this.#newId());
+    const address = recordAddress(this.#network, idOf({ time, owner }, packed));
     const value = keepBytes(bytes);
     const record = { time, owner, isDeleted: false, value, history: NO_HISTORY, serial: 0 };
     const residualReapSeconds = RECORD_MS / 1_000;
@@ -116,14 +122,6 @@ export class Batch {
       if (hasRecord) router.publish(address, value.length, encode);
       else for (const it of writes) writer.publish(it.isDeleted ? 'delete' : 'update', it, it);
     });
-  }
-
-  /** Hashing in the name and the time gives two processes different ids, even if their generators have one seed. */
-  #newId(): number {
-    const { localName: owner, random } = this.#state;
-    const address = recordAddress(this.#network, random.uint32());
-    const fields = { ...address, owner, time: this.#time, isDeleted: false };
-    return serialOfHash(hashOf(fields, String(random.uint32())));
   }
 
   #checkRoom(writer: Writer, entries: readonly StoredEntry[]): void {
