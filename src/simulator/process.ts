@@ -1,6 +1,6 @@
 import { bytesOf } from '../codec/index.ts';
 import type { Inspector, NetworkDBOptions } from '../networkdb/index.ts';
-import { inspect, NetworkDB, networkOf } from '../networkdb/index.ts';
+import { inspect, isBatchRecord, NetworkDB, networkOf } from '../networkdb/index.ts';
 import type { Logger } from '../runtime/index.ts';
 import { guarded, StateError } from '../runtime/index.ts';
 import {
@@ -366,6 +366,7 @@ export class SimNode extends SimProcess {
   #traceWrites(db: NetworkDB): void {
     const { name } = this;
     inspect(db).watchEntries((entry) => {
+      if (isBatchRecord(entry)) return;
       const { keyspace: network, table, key, owner, time, isDeleted, value } = entry;
       const isOwn = owner === name;
       const verb = isOwn ? (isDeleted ? 'deletes' : 'writes') : 'takes';

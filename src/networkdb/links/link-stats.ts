@@ -1,4 +1,5 @@
 import { LANE } from '../../codec/index.ts';
+import { BATCH_TABLE } from '../store/batches.ts';
 import type { Link } from './link.ts';
 
 /** What waits on one lane of a link. A lane is one of the ordered queues that share the connection to a member. */
@@ -38,7 +39,7 @@ export function statsOfLink({ connections, outgoing }: Link, now: number): LinkS
     return {
       kind: KINDS.get(lane.id.kind) as LaneStats['kind'],
       network: lane.id.network,
-      name: lane.id.name,
+      name: lane.id.name.replace(BATCH_TABLE, '(batches)'),
       queued: lane.count + (backlog?.items ?? 0),
       queuedBytes: lane.costBytes + (backlog?.bytes ?? 0),
       waitedMs: Math.round(now - Math.min(since, oldest.get(lane) ?? now)),

@@ -81,6 +81,31 @@ for (const end of ['leave', 'forget', 'stop'] as const)
       },
     );
 
+slow(
+  'no warning, figure or trace names the table of the records when a member is behind',
+  async () => {
+    const lines: string[] = [];
+    const trace = { writes: true };
+    await simulate({ nodes: 2, config: { compression: false }, trace }, async (world) => {
+      const [here] = await joinAll(world);
+      const { db, host } = world.node('n1');
+      db.on('warning', ({ message, fields }) => lines.push(message + JSON.stringify(fields)));
+      world.network.setBandwidth(host, 20_000);
+      for (let at = 0; at < 50; at += 1) setPair(here, `${at}`, 'x'.repeat(10_000));
+      await world.sleep(20_000);
+      lines.push(JSON.stringify(db.stats()), ...world.trace.lines().map(({ text }) => text));
+    });
+    assert.match(
+      lines.join(),
+      /n2 is \d+ s behind the batches on network api.*writes api\/keys\/0 /s,
+    );
+    assert.deepEqual(
+      lines.filter((it) => /(0|0\})batches/.test(JSON.stringify(it))),
+      [],
+    );
+  },
+);
+
 test('a flush gets small batches to a member without TCP', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [here, there] = await joinAll(world);
