@@ -105,6 +105,20 @@ scene('a full disk: with free space, the changes are saved and a flush works', a
   assert.equal((await startOn(world, disk)).settings.get('vat'), '19');
 });
 
+scene('a file that another process holds: once that stops, a flush works', async (world) => {
+  const files = new MemoryFiles();
+  const other = await startOn(world, files);
+  const { network } = await startLogged(world, { tables: { file: TABLES } }, files);
+  network.table('settings', utf8(), { lifetime: 'network' }).set('vat', '19');
+  await assert.rejects(network.flush({ timeoutMs: 20_000 }), {
+    code: 'ERR_FILE',
+    message: /another process is using it.*\. Stop the other process, or give each a path/,
+  });
+  await other.node.stop();
+  await world.sleep(1_000);
+  assert.equal((await network.flush()).saved.length, 1);
+});
+
 scene('a last member without a file: with one, its entries outlast the stop', async (world) => {
   const { node, settings, warnings } = await startOn(world, null);
   settings.set('vat', '19');

@@ -9,6 +9,7 @@ import {
   openSync,
   promises,
   readFileSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
@@ -112,13 +113,15 @@ slow('the touches of a lock do not pile up on a volume that hangs', async (t) =>
 
 slow('a flush passes the queue of the pool twice', NEEDS_LINUX, async (t) => {
   await using node = await started(t);
-  const rows: number[] = [];
-  for (const key of ['a', 'b', 'c', 'd', 'e']) {
-    await sleep(PAUSE_MS);
-    rows.push(await callsInARow(() => node.save(key)));
+  for (const pauseMs of [PAUSE_MS, 0]) {
+    const rows: number[] = [];
+    for (const key of ['a', 'b', 'c', 'd', 'e']) {
+      await sleep(pauseMs);
+      rows.push(await callsInARow(() => node.save(key)));
+    }
+    // The lock's touch or a save of serial numbers may run beside one of them.
+    assert.equal(Math.min(...rows), 2, rows.join());
   }
-  // The lock's touch or a save of serial numbers may run beside one of them.
-  assert.equal(Math.min(...rows), 2, rows.join());
 });
 
 slow('a flush does not write to the open file once another process has the lock', async (t) => {
@@ -139,6 +142,25 @@ slow('an open file that is cut or exposed is written anew', NEEDS_UNIX, async (t
     assert.equal(statSync(node.file).mode & 0o777, 0o600);
   }
 });
+
+slow(
+  'a flush right after another finds the file removed, cut or replaced',
+  NEEDS_UNIX,
+  async (t) => {
+    await using node = await started(t);
+    const old = readFileSync(node.file);
+    for (const disturb of [
+      () => rmSync(node.file),
+      () => writeFileSync(node.file, ''),
+      () => writeFileSync(node.file, old),
+    ]) {
+      await node.save('before');
+      disturb();
+      await node.save('after');
+      assert.match(readFileSync(node.file, 'utf8'), /"before"/);
+    }
+  },
+);
 
 slow('a warning names the pool if a save waits for its threads', NEEDS_UNIX, async (t) => {
   await using node = await started(t);
