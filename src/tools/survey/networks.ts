@@ -17,7 +17,7 @@ import { countTables } from './table-counts.ts';
 export interface Copy {
   readonly member: string;
   readonly machine: string;
-  /** A `keeper` is not on the network. A `silent` holder may still run. One that has `ended` may have left a file. */
+  /** A `keeper` is not on the network. A `silent` holder may still run, perhaps with another key. One that has `ended` may have left a file. */
   readonly role: (typeof ROLES)[number];
 }
 
@@ -149,7 +149,7 @@ export function isAtHand({ role }: Copy): boolean {
 }
 
 function hasEnded(member: Surveyed | undefined): boolean {
-  return member?.state === 'left' || member?.absence === 'closed' || member?.absence === 'foreign';
+  return member?.state === 'left' || member?.absence === 'closed';
 }
 
 /** Every member knows the failed holders, so a few are enough to name them. */

@@ -8,7 +8,8 @@ import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { Page } from '../../../src/tools/page/index.ts';
 import type { View, ViewAnswer } from '../../../src/tools/page/view.ts';
 import { Surveyor } from '../../../src/tools/survey/index.ts';
-import { settleFully } from '../../support/command.ts';
+import type { ClusterNode } from '../../../testkit/cluster.ts';
+import { runCommand, settleFully } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -82,6 +83,10 @@ slow(
     assert.match(doctor, /networkdb forget for each of (d2, d3|d3, d2)/);
     const { told } = await shop.run(['get', 'acme', 'plans', 'plan']);
     assert.match(told.at(-1)!, /it is unknown whether there is any key "plan"/);
+    for (const words of [['acme'], []]) {
+      const backup = await shop.run(['export', ...words]);
+      assert.match(backup.told.at(-1)!, /acme: the failed member d[23] may have newer entries/);
+    }
     const { members } = JSON.parse((await shop.run(['members', '--json'])).output) as {
       members: { missingEntries: number | null }[];
     };
@@ -90,6 +95,41 @@ slow(
     await shop.sleep(500_000);
     const { verdict, tables } = await view();
     assert.deepEqual([verdict, tables[0]?.entries, tables[0]?.standing], ['OK', 1, 'joined']);
+  },
+);
+
+slow(
+  'holders that a revocation has shut out are out of reach, and the advice saves the entries',
+  async () => {
+    const { join, shop } = await watched(5);
+    const plansOf = async (number: number) =>
+      (await join(number, 'acme')).table('plans', json(), { lifetime: 'network' });
+    (await plansOf(1)).set('plan', 'gold');
+    const { holders } = await settleFully(shop, shop.node(1).db.network('acme')!.flush());
+    const [away, rest] = [true, false].map((isAway) =>
+      shop.dbs.filter(({ db }) => ['d1', ...holders].includes(db.name) === isAway),
+    ) as [ClusterNode[], [ClusterNode]];
+    await shop.sleep(3_000);
+    for (const { runtime } of away) runtime.pause(40_000);
+    await shop.sleep(30_000);
+    const key = '09'.repeat(32);
+    await settleFully(shop, rest[0].db.rotateKey({ revoke: true, key }));
+    await shop.sleep(60_000);
+    const { output: input } = await shop.run(['export', 'acme']);
+    const run = (...args: string[]) =>
+      runCommand(shop, [...args, '--seed', rest[0].host, '--key-file', '-'], { input, piped: key });
+    assert.match((await run('tables')).output, /^acme .* d1 \(silent\) on \S+, d\d \(silent\)/m);
+    assert.match((await run('export', 'acme')).told.at(-1)!, /acme: the failed member .* back/);
+    assert.match(
+      (await run('doctor')).output.replaceAll(/\s+/g, ' '),
+      /entries of acme are out of reach.*run networkdb export NETWORK with that key/,
+    );
+
+    for (const { db } of away) await settleFully(shop, db.stop());
+    const plans = await plansOf(shop.dbs.indexOf(rest[0]) + 1);
+    await shop.sleep(10_000);
+    assert.equal((await run('import', 'backup')).exitCode, 0);
+    assert.equal(plans.get('plan'), 'gold');
   },
 );
 

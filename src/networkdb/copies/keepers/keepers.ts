@@ -236,7 +236,9 @@ export class Keepers implements KeeperHooks {
   }
 
   warnOfOneCopy(network: string, holders: readonly string[]): void {
-    const { attachments, nodes } = this.#parts.state;
+    const { attachments, membership, nodes, warn } = this.#parts.state;
+    const shutOut = membership.readiness.shutOut();
+    if (shutOut !== null) return warn.flushedShutOut(network, shutOut);
     const own = attachments.held(network);
     const hasOthers = holders.length + 1 < nodes.activeCount + nodes.failedCount;
     if (own !== undefined && hasOthers && this.#mayAct) this.recruiter.warnOfOneCopy(own, holders);

@@ -71,7 +71,8 @@ export interface TablesEvidence {
   readonly askedCount: number;
 }
 
-const CURRENT_KEY = 'restart it with the current key, in CLUSTER_KEYS or its key file';
+const CURRENT_KEY =
+  'give it the current key, in its key file or with keyring.add(); or restart it with that key, but first save what networkdb status calls out of reach';
 const OPEN_PATH =
   'its requests fail: let it connect, or join the network on a host that reaches both';
 

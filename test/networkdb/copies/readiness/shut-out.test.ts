@@ -48,7 +48,7 @@ test('a member that a revocation has shut out is joining, and its advice makes i
     await world.sleep(12_000);
     assert.match(
       c.warnings.find((it) => it.startsWith('WARN_JOINING')) ?? '',
-      /10\.1\.0\.1, 10\.1\.0\.2 say that its key \w{8} is revoked.*restart it with the current key/,
+      /10\.1\.0\.1, 10\.1\.0\.2 say that its key \w{8} is revoked.*the current key.*or restart it with that key/,
     );
     assert.deepEqual([a, b, c].map(isJoining), [false, false, true]);
     await c.db.stop();
@@ -67,6 +67,18 @@ slow('it is ready again without a restart once it shares a key, and has caught u
         await c.network.ready({ timeoutMs: 120_000 });
         assert.deepEqual([c.settings.has('vat'), c.db.members().length], [false, 3]);
       });
+});
+
+slow('its flush warns, and the advice brings the write to the others', async () => {
+  await simulate({}, async (world) => {
+    const [a, , c] = await shutOutThird(world);
+    c.settings.set('late', '1');
+    await c.network.flush();
+    await world.sleep(1_000);
+    assert.match(c.warnings.join('\n'), /^WARN_ONE_COPY .*is revoked.*with keyring\.add\(\)/m);
+    c.db.keyring.add(NEW);
+    await world.until(() => a.settings.has('late'), { withinMs: 120_000 });
+  });
 });
 
 slow('it stays joining on all networks when the others stop, or fall silent', async () => {
