@@ -65,12 +65,8 @@ export function isBackupStart(text: string): boolean {
 
 /** Whether `import` can send a value. All that the default of `maxValueBytes` allows fit. */
 export function isRestorable(value: Value | null, maxBytes: number = MAX_VALUE_BYTES): boolean {
-  return 6 * lengthOf(value) < maxBytes || utf8Length(JSON.stringify(value)) <= maxBytes;
-}
-
-/** The characters of a value, before JSON escapes any. */
-export function lengthOf(value: Value | null): number {
-  return typeof value === 'string' ? value.length : (value?.hex.length ?? 0);
+  const length = typeof value === 'string' ? value.length : (value?.hex.length ?? 0);
+  return 6 * length < maxBytes || utf8Length(JSON.stringify(value)) <= maxBytes;
 }
 
 /** The first line of a backup of the keys that start with `prefix`. */
