@@ -78,7 +78,7 @@ slow('a purge that fails warns, and is repeated until it works', async () => {
     disk.canReplace = false;
     table.delete('k');
     await world.sleep(300_000);
-    assert.equal(warnings.filter((text) => text.endsWith('still has outdated values')).length, 3);
+    assert.equal(warnings.filter((text) => text.includes('still has outdated values')).length, 3);
     disk.canReplace = true;
     await world.sleep(TWO_MINUTES_MS);
     assert.ok(!hasSecret(started));
