@@ -44,8 +44,9 @@ export function withService(
   size: number,
   scenario: (service: Service) => Promise<void>,
   gateways = 1,
+  seed = 1,
 ): Promise<void> {
-  return withFleet({ gateways, backends: size }, async (fleet) => {
+  return withFleet({ gateways, backends: size, seed }, async (fleet) => {
     const { world } = fleet;
     const sick = new Set<number>();
     const handles = fleet.backends.map(({ network }, at) => {

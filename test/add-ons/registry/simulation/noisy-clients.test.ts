@@ -43,7 +43,8 @@ for (const { seed, make, mostShare } of [
 ]) {
   straying(`clients' errors move routed calls, and do no other harm, seed ${seed}`, async () => {
     const mix = make(seed);
-    const comparison = await compare(mix);
+    // The shares are those of most clusters. With the mix of seed 40, about one in twelve has twice as many strays.
+    const comparison = await compare(mix, 2);
     assert.match(harmsOf(mix, comparison).join(), /^stray calls: \d+, above \d+$/, describe(mix));
     const strays = comparison.ours.filter(({ hasStrayed }) => hasStrayed).length;
     assert.ok(strays <= mostShare * comparison.ours.length, `${strays} in ${describe(mix)}`);

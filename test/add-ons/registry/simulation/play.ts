@@ -57,7 +57,8 @@ class Instances {
   }
 }
 
-export async function compare(mix: Mix): Promise<Comparison> {
+/** @param seed - that of the cluster, which decides where each caller begins its turns */
+export async function compare(mix: Mix, seed = 1): Promise<Comparison> {
   let comparison: Comparison | undefined;
   await withService(
     mix.instances,
@@ -71,6 +72,7 @@ export async function compare(mix: Mix): Promise<Comparison> {
       };
     },
     mix.callers,
+    seed,
   );
   return comparison!;
 }
