@@ -12,10 +12,10 @@ const config = { tables: { reapEntryMs: 60_000 } };
 const UNTIL_REAPED_MS = 120_000;
 
 /**
- * Bounded caches of what links have delivered. Newer entries displace the old ones, so these need no cleanup. Finding
+ * Bounded caches of what links and packets have delivered. Newer entries displace the old ones, so these need no cleanup. Finding
  * them also shows that the search works.
  */
-const CACHES = ['LinkWatermarks.#keyspaces', 'Links.#laneIds'];
+const CACHES = ['LinkWatermarks.#keyspaces', 'Links.#laneIds', 'RecentPackets.#latest'];
 
 /** Makes every kind of call on a network. Its subscription and its handler end with the signal. */
 async function useEverything(network: Network, signal: AbortSignal): Promise<void> {

@@ -502,7 +502,7 @@ slow('a former member waits for a silent holder, although its file has an older 
 });
 
 slow(
-  'a member that forgets a network does not warn if the other one leaves and keeps it',
+  'a member that forgets a network warns of no loss if the other one leaves and keeps it',
   async () => {
     await withTenant(async (world, [, second], held, warnings) => {
       const other = await second.db.joinNetwork('tenant');
@@ -510,7 +510,7 @@ slow(
       other.leave({ forget: true });
       held.leave();
       await world.sleep(1_000);
-      assert.deepEqual(warnings, []);
+      assert.deepEqual(warnings, ['WARN_NOT_WIPED']);
     });
   },
 );
