@@ -236,7 +236,8 @@ async function startService(name: string): Promise<{ replica: Pasted; port: numb
   const [shop, port] = [await paste(page), await freePort()];
   const code = jsBlocks(page).find((block) => block.includes(`${name}.register(`)) ?? '';
   const path = join(FOLDER, `${name}-${port}.mjs`);
-  writeFileSync(path, code.replace('shop.mjs', basename(shop.path)));
+  const module = runnableModule({ where: page, code, isRunnable: true }, '../..');
+  writeFileSync(path, module.replace('shop.mjs', basename(shop.path)));
   const replica = starterOf(path)(`${port}`);
   await replica.printed(/serves/);
   return { replica, port };
