@@ -29,5 +29,7 @@ export function machineNames(members: readonly Surveyed[]): Map<string, string> 
 
 /** One line, such as `3f09a1 (web-1, web-2), 10.0.0.7 (web-3)`. */
 export function describeMachines(machines: readonly Machine[]): string {
+  const [only] = machines;
+  if (only !== undefined && machines.length === 1) return `${only.machine} (all members)`;
   return named(machines.map(({ machine, members }) => `${machine} (${named(members)})`));
 }
