@@ -32,7 +32,7 @@ test('every item of the lists of guarantees and claims has a tag', () => {
     assert.equal(statementsOf(text).length, text.match(/^- /gm)?.length);
 });
 
-// The run for a change includes the slow tests, so it would not notice that plain `npm test` fails.
+// A run with the slow tests would not notice that plain `npm test` fails.
 test('no guarantee cites only slow tests', () => {
   const onlySlow = readStatements(GUARANTEES).filter((statement) =>
     testsOf(statement, tests).every(({ isSlow }) => isSlow),
