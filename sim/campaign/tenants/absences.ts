@@ -116,7 +116,7 @@ export async function missDeletes(platform: Platform, { ms }: Step, dice: Dice):
     await platform.join([member], [tenant]);
     for (const key of ['plan', 'secret']) platform.write(member, tenant, key, 'set');
     const holders = await platform.flush(member, tenant);
-    const keeper = current().find(({ name }) => name === holders[0]) as Member;
+    const keeper = platform.members.find(({ name }) => name === holders[0]) as Member;
     const stranger = dice.oneOf(
       current().filter((it) => it !== member && !holders.includes(it.name)),
     );

@@ -47,8 +47,8 @@ slow('no map or set has a key for a left network once the reaper has come', asyn
     const [early, late] = [new AbortController(), new AbortController()];
     const handles = [...(await visit('vacated-1', early)), ...(await visit('vacated-2', late))];
     early.abort();
-    // The last leaver first keeps its deletes, by default for a day. Only then does its own leave age.
-    await world.sleep(48 * config.tables.reapEntryMs + 2 * UNTIL_REAPED_MS);
+    // The last leaver first keeps its deletes, by default for two hours. Only then does its own leave age.
+    await world.sleep(4 * config.tables.reapEntryMs + 2 * UNTIL_REAPED_MS);
     late.abort();
     for (const handle of handles) {
       handle.table('afterwards', json());

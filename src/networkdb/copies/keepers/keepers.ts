@@ -616,7 +616,7 @@ export class Keepers implements KeeperHooks {
     const hasRoom = 2 * attachments.keptNetworks.size <= options.limits.maxNetworksPerNode;
     if (
       leftMs <= 0 &&
-      leftMs > -deletesKeptMs(options) &&
+      leftMs > -deletesKeptMs(options, replica.knowsOfFiles) &&
       hasRoom &&
       hasRecentDeletes(state, network)
     ) {

@@ -111,10 +111,10 @@ function isUpTo({ time }: StoredEntry, upTo: number): boolean {
  * through a deploy, so every delete counts for `deletesKeptMs()`.
  */
 export function hasRecentDeletes(
-  state: Uses<'clock' | 'options' | 'store' | 'tableClock'>,
+  state: Uses<'clock' | 'options' | 'replica' | 'store' | 'tableClock'>,
   network: string,
 ): boolean {
-  const since = timeOf(startOfClocks(state.clock) - deletesKeptMs(state.options));
+  const since = timeOf(startOfClocks(state.clock) - deletesKeptMs(state.options, state.replica.knowsOfFiles));
   return lastingGroups(state, network).some((it) => firstAfter(it, since) !== undefined);
 }
 

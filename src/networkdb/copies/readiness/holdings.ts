@@ -28,7 +28,7 @@ type Context = Uses<
 
 type Holding = Pick<
   OwnAttachment,
-  'oldestAt' | 'file' | 'holdsLasting' | 'isWipeUndone' | 'wipedUpTo'
+  'oldestAt' | 'file' | 'holdsLasting' | 'isWipeUndone' | 'knowsOfFiles' | 'wipedUpTo'
 >;
 
 /** That this node has just begun to hold lasting entries of a network. */
@@ -70,6 +70,7 @@ export class Holdings {
     return {
       holdsLasting,
       file: replica.file,
+      knowsOfFiles: replica.knowsOfFiles,
       oldestAt: oldestDate(this.#state, network),
       // A holder that has missed the wipe must hear of it before it sends its entries.
       wipedUpTo: wipe?.upTo,
@@ -137,6 +138,7 @@ export class Holdings {
       if (!isEmptied && own.file === replica.file) continue;
       if (isEmptied) own.holdsLasting = false;
       own.file = replica.file;
+      own.knowsOfFiles = replica.knowsOfFiles;
       this.#announce(own);
     }
   }

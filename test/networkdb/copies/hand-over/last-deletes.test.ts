@@ -66,8 +66,7 @@ slow('such tombstones are dropped in the end if no member is known to have the e
     const [first, second] = await share(world, world.node('n1'), world.node('n2'));
     await revokeAndLeave(first);
     second.leave();
-    // Deletes are kept for 48 times `reapEntryMs`.
-    await world.sleep(3_300_000);
+    await world.sleep(300_000);
     assert.deepEqual(
       world.nodes.map(({ db }) => db.stats().tables.tombstones),
       [0, 0],
