@@ -114,7 +114,9 @@ export function hasRecentDeletes(
   state: Uses<'clock' | 'options' | 'replica' | 'store' | 'tableClock'>,
   network: string,
 ): boolean {
-  const since = timeOf(startOfClocks(state.clock) - deletesKeptMs(state.options, state.replica.knowsOfFiles));
+  const since = timeOf(
+    startOfClocks(state.clock) - deletesKeptMs(state.options, state.replica.knowsOfFiles),
+  );
   return lastingGroups(state, network).some((it) => firstAfter(it, since) !== undefined);
 }
 

@@ -145,7 +145,7 @@ export class JoinAttempt {
     if (this.#mayHaveOldCopy) this.#smallerSide.noteSilentHosts(this.#company());
     const obstacle = this.#probe();
     const cause = obstacle?.cause;
-    this.waited.add(limitMsOf(obstacle));
+    this.waited.add(limitMsOf(obstacle), cause === 'seeds' && this.#oldness !== undefined);
     // Both show that a cluster exists.
     if (cause === 'refused' || (cause !== 'seeds' && this.tables.readyMembers().length > 0))
       this.waited.restart();

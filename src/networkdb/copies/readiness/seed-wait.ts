@@ -164,12 +164,16 @@ export class WaitedTime {
     return { waitedMs: this.#allMs, leftMs };
   }
 
-  /** Counts a retry. The time of a wait without a limit, such as an outage of DNS, does not shorten a later one. */
-  add(limitMs: number = Infinity): void {
+  /**
+   * Counts a retry. The time of a wait without a limit, such as an outage of DNS, does not shorten a later one.
+   *
+   * @param awaitsFile - whether it does all the same, because both are for the same tables file
+   */
+  add(limitMs: number = Infinity, awaitsFile = false): void {
     this.#retries = limitMs < this.#limitMs ? 1 : this.#retries + 1;
     this.#limitMs = limitMs;
     this.#allMs += RETRY_MS;
-    if (limitMs !== Infinity) this.#waitedMs += RETRY_MS;
+    if (limitMs !== Infinity || awaitsFile) this.#waitedMs += RETRY_MS;
     const earlierMs = Math.max(0, this.#waitedMs - (this.#seeds.searchedMs() ?? Infinity));
     const addedMs = Math.min(earlierMs, LONG_WAIT_MS - this.#addedMs);
     this.#addedMs += addedMs;

@@ -227,3 +227,22 @@ for (const second of ['keeper', 'member'])
         });
     },
   );
+
+slow(
+  'a joiner waits two minutes in all for a killed holder whose file is newer than the one that is back',
+  async () => {
+    await withFleet(3, async (world, [member, keeper, joiner]) => {
+      await keeper.stop();
+      await world.sleep(10_000);
+      member.crash();
+      await keeper.start();
+      const since = world.now;
+      const joined = await joiner.db.joinNetwork('tenant', { timeoutMs: 300_000 });
+      assert.equal(policies(joined).get('secret'), 'first');
+      assert.ok(
+        world.now - since > 110_000 && world.now - since < 135_000,
+        `${world.now - since} ms`,
+      );
+    });
+  },
+);
