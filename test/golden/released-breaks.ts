@@ -16,6 +16,7 @@ export const BREAKS: readonly Break[] = [
     step: 'An import from `networkdb/codec` fails, or `wire.streams` is missing',
     errors: /names\.ts.*(codec\/public|networkdb\/codec)"/,
     uses: /^networkdb\/codec: /,
+    failures: /^(every entry point works on \w+|runtimes)$/,
   },
 ];
 
