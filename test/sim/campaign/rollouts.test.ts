@@ -19,10 +19,3 @@ test('some seeds roll services out, and with a flag all do', () => {
 slow('rollouts keep their settings, and starts end', async () => {
   assert.equal((await run(planOf(1, ordersOf({ rollouts: true }).variant))).problem, null);
 });
-
-// @shows defect-1
-test('known defect: a crash-looping replica is ready without an entry after a heal', async () => {
-  const plan = planOf(502, ordersOf({ rollouts: true }).variant);
-  const { problem } = await run({ ...plan, steps: plan.steps.slice(0, 5) });
-  assert.match(JSON.stringify(problem), /was ready without it .*partition/);
-});

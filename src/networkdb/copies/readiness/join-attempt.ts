@@ -165,6 +165,7 @@ export class JoinAttempt {
     this.tables.noteHolders();
     this.#oldFiles.noteHolders();
     this.#noteSide();
+    if (this.#mayHaveOldCopy) this.#smallerSide.noteFailed(() => this.#company());
     const ofTables = this.#obstacleOfTables();
     if (ofTables !== null) return ofTables;
     const holders = this.#silentHolders();

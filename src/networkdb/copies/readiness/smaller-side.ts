@@ -81,7 +81,9 @@ export class SmallerSide {
   readonly #network: string;
   /** The hosts that were silent while this node waited on the smaller side. */
   readonly #cutOff = new Set<string>();
-  /** The members on those hosts that have sent their tables since. */
+  /** The members that were failed meanwhile. They can return before the first retry has noted their hosts. */
+  #failed: readonly string[] = [];
+  /** Those of either kind that have sent their tables since. */
   readonly #fetched = new Set<string>();
 
   constructor(state: Context, network: string) {
@@ -92,13 +94,14 @@ export class SmallerSide {
   obstacle(company: Company, patience: Patience): Obstacle | null {
     const otherSide = this.#otherSide(company);
     if (otherSide !== null) return this.#waitFor(otherSide, patience);
-    if (this.#cutOff.size === 0 || this.#fetched.size >= MAX_FETCHES) return null;
+    if (this.#fetched.size >= MAX_FETCHES) return null;
     const isAwaited = (it: string): boolean => this.#wasCutOff(it) && !this.#fetched.has(it);
     const [text, sources] = [WAITS_FOR_OTHER_SIDE, company.others.filter(isAwaited)];
     if (sources.length > 0) return { cause: 'tables', text, sources };
     if (company.unknown.some(isAwaited)) return { cause: 'tables', text };
+    if (this.#cutOff.size === 0 || this.#fetched.size > 0) return null;
     // Those hosts have gone, or have answered a moment before their members count as alive again.
-    return this.#fetched.size > 0 ? null : { cause: 'seeds', text, limitMs: 1 };
+    return { cause: 'seeds', text, limitMs: 1 };
   }
 
   /** Call at each retry. A host that is silent for less than that has only not been asked yet. */
@@ -107,6 +110,13 @@ export class SmallerSide {
     if (hosts === undefined) return;
     this.#fetched.clear();
     for (const host of hosts) if (this.#cutOff.size < MAX_HOSTS) this.#cutOff.add(host);
+  }
+
+  /** Call whenever the wait is reviewed. */
+  noteFailed(company: () => Company): void {
+    const failed = this.#state.replica.failureReports.names(this.#network);
+    if (failed.length > this.#failed.length && this.#otherSide(company()) !== null)
+      this.#failed = failed;
   }
 
   gotTables(member: string): void {
@@ -153,7 +163,7 @@ export class SmallerSide {
   }
 
   #wasCutOff(member: string): boolean {
-    return this.#cutOff.has(this.#hostOf(member));
+    return this.#failed.includes(member) || this.#cutOff.has(this.#hostOf(member));
   }
 
   #hostOf(member: string): string {

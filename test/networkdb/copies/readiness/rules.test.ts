@@ -120,6 +120,36 @@ test('after a partition, a node fetches from every member of the other side, rea
   assert.equal(standing.value, 'ready');
 });
 
+/** A node that has just got the tables of the only member in reach, with two failed members on silent hosts. */
+function besideFailures() {
+  const it = scene();
+  it.cluster.members.set('a', 'ready');
+  it.cluster.failed.add('x').add('y');
+  it.cluster.blockers = ['x', 'y'].map((host) => silentHost(host, 'unasked'));
+  it.sync({ asked: ['a'], readySources: ['a'] });
+  assert.equal(it.standing.value, 'joining');
+  it.cluster.blockers = [];
+  return it;
+}
+
+test('a node fetches from the other side also if the partition heals in its first second', () => {
+  const { answer, cluster, did, standing } = besideFailures();
+  cluster.failed.clear();
+  cluster.members.set('x', 'ready').set('y', 'ready');
+  standing.review();
+  assert.equal(standing.value, 'joining');
+  answer();
+  answer();
+  assert.deepEqual(did.fetches.map(({ member }) => member).sort(), ['x', 'y']);
+  assert.equal(standing.value, 'ready');
+});
+
+test('failed members whose hosts answer in the first second do not delay a node', () => {
+  const { did, standing } = besideFailures();
+  standing.review();
+  assert.deepEqual([standing.value, did.fetches], ['ready', []]);
+});
+
 test('if the other side of a partition shows no member, a node gives it a few seconds', () => {
   const { clock, standing } = onSmallerSide();
   clock.runFor(2_000);

@@ -63,7 +63,7 @@ export function scene() {
           addresses: () => [],
           holders: () => [],
           leavers: () => [],
-          names: () => [],
+          names: () => [...cluster.failed],
         },
       },
       store: { sizeOf: () => 1, groupsOf: () => [] },
