@@ -1,2 +1,2 @@
 /** The package version. Matches `package.json`. */
-export const VERSION = '3.0.0';
+export const VERSION = '4.0.0';
