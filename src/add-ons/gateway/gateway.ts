@@ -357,7 +357,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       results[at] === 'unserved' ? listed.has(name) : typeof results[at] === 'string',
     );
     if (missing.length > 0) {
-      const text = `the agent may still be connected to ${missing.join(', ')}, which did not confirm`;
+      const text = `the agent may still be connected to ${missing.join(', ')}, which did not confirm: call disconnect() again`;
       throw new TimeoutError('ERR_TIMEOUT', text, { missing });
     }
     return wasHere || results.some((each) => typeof each !== 'string' && each.text === 'true');

@@ -396,7 +396,8 @@ function endOfSearch(search: Search, error: GossipError | null): GossipError | n
 function joinError(failures: readonly JoinFailure[]): GossipError {
   const attempts = failures.map(asAttempt);
   const lines = attempts.map(({ target, message }) => `  ${target}: ${message}`);
-  const text = ['no join target could be contacted:', ...lines];
+  const advice = 'Nothing was shared. Join again once they run with your keys, label and wire';
+  const text = ['no join target could be contacted:', ...lines, advice];
   const errors = failures.map(({ error }) => error);
   const cause = new AggregateError(errors, 'every join target failed');
   return new GossipError('ERR_JOIN_FAILED', text, { cause, attempts });

@@ -7,8 +7,8 @@ export class SeedWarnings extends Warner {
   /** @param cause - what is wrong with the seeds, if that is known */
   alone(afterMs: number, cause: string | undefined, fields: LogFields): void {
     const text = `no other member was found within ${afterMs / 1_000} s: this node is running alone`;
-    const advice = 'its writes are on no other member: unless it is the only one, check its seeds';
-    this.raise('WARN_ALONE', `${text}; ${cause ?? advice}`, fields);
+    const advice = 'Its writes are on no other member: unless it is the only one, check its seeds';
+    this.raise('WARN_ALONE', `${text}${cause ? `; ${cause}` : ''}. ${advice}`, fields);
   }
 
   seeds(message: string, fields: LogFields): void {
@@ -24,6 +24,7 @@ export class SeedWarnings extends Warner {
   }
 
   seedSourceFailed(error: unknown): void {
-    this.seeds(`the seed source failed: ${messageOf(error)}`, { error });
+    const text = `the seed source failed: ${messageOf(error)}. Known members stay; repair it`;
+    this.seeds(text, { error });
   }
 }

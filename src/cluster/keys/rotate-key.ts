@@ -101,8 +101,7 @@ export async function rotateKey(
     if (save === undefined) return requireWritableKeyFile(context);
     // To save a list that lacks a key of the other side locks that side out, as a revocation does.
     await confirmSaving();
-    if (waiter.isOpen)
-      await (firstSave = saveList(listTowards(store.keys, key), 'the old key stays'));
+    if (waiter.isOpen) await (firstSave = saveList(listTowards(store.keys, key), UNCHANGED));
   };
   const mustPrepare = save !== undefined || (rotation.isRevoking && rotation.source === 'random');
   const onDone = (error: GossipError | null): void => {
@@ -125,7 +124,7 @@ export async function rotateKey(
       : 'the old key stays in use, unless a member misses that news and finishes the rotation';
     const who =
       missing.length === 0
-        ? `${cause}; the old key stays in use, so call again with the same key`
+        ? `${cause}; ${UNCHANGED}`
         : `${listed(missing)} did not confirm the new key, which needs TCP; ${outcome}, so check with networkdb keys`;
     const text = `the key was not rotated within ${timeoutMs} ms: ${who}`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
@@ -272,3 +271,5 @@ export function newRotation(
  * until its failure is detected.
  */
 const DEFAULT_TIMEOUT_MS = 60_000;
+
+const UNCHANGED = 'the old key stays in use, so call again with the same key';

@@ -41,7 +41,7 @@ export async function sourcesIn(
 ): Promise<readonly Seeds[]> {
   const given = nodeEnvironment(name);
   const text = namesSeeds(given) ? given : null;
-  if (text === null) node.warn(`the variable ${name} is not set: there are no seeds`);
+  if (text === null) node.warn(`there are no seeds: set the variable ${name}, and restart`);
   return sourcesOf(text ?? '', name, node, fromEtcd);
 }
 

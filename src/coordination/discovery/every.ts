@@ -31,7 +31,7 @@ export function every(
       } catch (error) {
         if (signal.aborted) return;
         const reason = readThrown(error).message;
-        node.warn(`seed discovery failed: ${reason}`, { error });
+        node.warn(`seed discovery failed: ${reason}. Known members stay; repair it`, { error });
         const missing = `seed discovery has failed: ${reason}`;
         if (!hasSeeds(latest)) latest = withOrigin([], { missing });
       }

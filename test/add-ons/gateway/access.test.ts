@@ -67,8 +67,13 @@ slow('disconnect removes an agent from another gateway', async () => {
     last.node.pause(20_000);
     await assert.rejects(first.gateway.disconnect('cy'), {
       code: 'ERR_TIMEOUT',
+      message: /call disconnect\(\) again/,
       fields: { missing: ['n3'] },
     });
+    await world.sleep(60_000);
+    await first.gateway.disconnect('cy');
+    await world.sleep(1_000);
+    assert.equal(other.status, 'closed');
   });
 });
 

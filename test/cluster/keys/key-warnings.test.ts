@@ -118,6 +118,7 @@ slow(
   },
 );
 
+// @follows WARN_KEY_ROTATION
 test('a scheduled rotation waits with a warning between keyring.use and keyring.remove, and then comes once a period', async () => {
   const cluster = new KeyCluster();
   const node = await cluster.start([OLD, NEW], SCHEDULED);

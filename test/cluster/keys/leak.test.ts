@@ -102,8 +102,8 @@ async function play(
       .list()
       .map(({ fingerprint }) => fingerprint)
       .join();
-  // The outsider can split the members while only some have the new key, and then denies them a majority until it is
-  // forgotten, as their warning advises.
+  // While only one member has the new key, the outsider has a majority for a retirement to the leaked one. If it begins
+  // that in time, it splits the members, and denies them a majority until it is forgotten, as their warning advises.
   if (warnings.some((text) => /needs a majority.*run networkdb forget/.test(text))) {
     for (const { db } of pods) await cluster.settle(db.forget('n4'));
     await pass(60);

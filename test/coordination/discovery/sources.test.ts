@@ -28,7 +28,7 @@ test('a failed poll warns and keeps the last list', async () => {
     [await asking.next(), await asking.next(), await asking.next()],
     [['a'], ['a'], ['b']],
   );
-  assert.deepEqual(asking.warnings, ['seed discovery failed: away']);
+  assert.deepEqual(asking.warnings, ['seed discovery failed: away. Known members stay; repair it']);
   assert.deepEqual(asking.pauses, [7_000, 7_000]);
   await asking.end();
 });
@@ -133,7 +133,9 @@ test('a variable with no valid entry is rejected by name, and an unset one warns
   });
   const missing = fromEnvironment(' ');
   assert.deepEqual(await missing.next(), []);
-  assert.deepEqual(missing.warnings, [`the variable ${VARIABLE} is not set: there are no seeds`]);
+  assert.deepEqual(missing.warnings, [
+    `there are no seeds: set the variable ${VARIABLE}, and restart`,
+  ]);
 });
 
 test('seed sources reject invalid arguments immediately', () => {

@@ -85,6 +85,7 @@ test('an answer that is no Lease, or has no fencing token, ends the campaign', a
   });
 });
 
+// @follows ERR_STORE_REFUSED
 test('a Lease that is too large is refused at once, and a shorter name then works', async () => {
   for (const [code, text] of [
     [413, 'Request entity too large'],

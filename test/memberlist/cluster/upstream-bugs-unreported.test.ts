@@ -309,3 +309,26 @@ test('an empty list of allowed networks is rejected as ambiguous', () => {
   });
   assert.equal(resolveMemberlistConfig({}).allowedNetworks, null, 'left out it means all');
 });
+
+// @follows WARN_INCARNATION_EXHAUSTED
+slow('after such an accusation, the advised change of key stops further ones', async () => {
+  const [old, next] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(4, { encryption: { keys: [old] } });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9', keys: [old] });
+  const told: string[] = [];
+  nodes[1]!.member.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
+  const accuse = (): void => raw.send(nodes[0]!, suspect('n2', MAX_INCARNATION, 'n3'));
+  const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 4);
+  accuse();
+  assert.ok(cluster.runUntil(() => !isWhole(), 60_000));
+  assert.match(told.join(), /WARN_INCARNATION_EXHAUSTED .*have forgotten.*replace the cluster key/);
+  for (const step of ['add', 'use'] as const)
+    for (const { member } of nodes) member.keyring[step](next);
+  assert.ok(cluster.runUntil(isWhole, 600_000));
+  for (const { member } of nodes) member.keyring.remove(old);
+  accuse();
+  assert.ok(!cluster.runUntil(() => !isWhole(), 60_000));
+  await cluster.close();
+  await cluster.settle(raw.close());
+});

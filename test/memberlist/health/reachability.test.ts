@@ -135,6 +135,7 @@ slow('a forwarded address causes a warning only after the forwarding stops', asy
   await cluster.close();
 });
 
+// @follows WARN_UNREACHED
 slow('a firewall that blocks inbound UDP causes warnings until it is opened', async () => {
   const cluster = new MemberCluster();
   const nodes = await cluster.spawnJoined(4);

@@ -139,3 +139,21 @@ slow(
     await cluster.close();
   },
 );
+
+// @follows WARN_MEMBER_TOO_OLD ERR_MEMBER_TOO_OLD
+slow('once an old member is upgraded, as the error and the warning advise, it joins', async () => {
+  const cluster = new DbCluster();
+  const { db, host } = await cluster.spawnDb();
+  const told: string[] = [];
+  db.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
+  let metadata = OF_2_0;
+  const old = await standIn(cluster, 'old', () => metadata);
+  await assert.rejects(cluster.settle(old.member.join([host])));
+  await assert.rejects(cluster.settle(db.join([old.host])), TOO_OLD);
+  assert.match(told.join(), /WARN_MEMBER_TOO_OLD .*upgrade every member to 3\.0 first/);
+  metadata = OF_3_0;
+  await cluster.settle(old.member.updateNode());
+  await cluster.settle(db.join([old.host]));
+  assert.deepEqual(namesOf(db), [db.name, 'old']);
+  await cluster.close();
+});

@@ -27,10 +27,10 @@ const QUEUES_FULL = `the limit of ${MAX_CALL_BYTES / 2 ** 20} MiB for requests a
 const REFUSALS = {
   unknown: 'it is not a peer in the network',
   unsupported: 'its release has no services',
-  unreachable: 'the request could not be sent',
+  unreachable: 'the request could not be sent, so check the path with networkdb reach',
   full: QUEUES_FULL,
   unserved: 'it does not serve that, or is leaving',
-  busy: 'it runs too many calls',
+  busy: 'it runs too many calls, so call again later, or call another member',
   unreadable: 'it could not read the request',
 } as const;
 
@@ -40,20 +40,17 @@ export function refusedError(
   reason: keyof typeof REFUSALS,
   cause?: Error & { readonly field?: string },
 ): StateError {
-  const text = `cannot call ${to.label} on ${to.member}: ${REFUSALS[reason]}`;
-  const details = { ...fieldsOf(to, false), reason, cause };
   const field = cause?.field;
-  if (field === undefined) return new StateError('ERR_CALL_REFUSED', text, details);
-  return new StateError('ERR_CALL_REFUSED', `${text}, because of the field ${field}`, {
-    ...details,
-    field,
-  });
+  const text = `cannot call ${to.label} on ${to.member}: ${REFUSALS[reason]}${field === undefined ? '' : `, because of the field ${field}`}`;
+  const details = { ...fieldsOf(to, false), reason, cause, ...(field !== undefined && { field }) };
+  return new StateError('ERR_CALL_REFUSED', text, details);
 }
 
 /** Creates the error for a `callAny()` after every member has said that it does not serve. */
 export function noServerError(service: string, label: string): StateError {
+  const text = `cannot call ${label}: no member serves it, so call again once one has called serve()`;
   const fields = { service, mayHaveRun: false, reason: 'unserved' };
-  return new StateError('ERR_CALL_REFUSED', `cannot call ${label}: no member serves it`, fields);
+  return new StateError('ERR_CALL_REFUSED', text, fields);
 }
 
 export function lostError(to: CallTarget): StateError {

@@ -115,7 +115,7 @@ export class LeaveTime {
       const timeoutMs = Math.round(
         Math.min(now, Math.max(limit.endsAt, handsUntil)) - this.#calledAt,
       );
-      const text = `timed out after ${timeoutMs} ms waiting for ${what}`;
+      const text = `timed out after ${timeoutMs} ms waiting for ${what}. Writes that no flush has confirmed may be on no other member: start this one again if it has a tables file, or else repeat them`;
       waiter.reject(new TimeoutError('ERR_TIMEOUT', printable(text), { timeoutMs }));
     };
     checkLater();

@@ -38,6 +38,7 @@ function notYet(error: unknown): null {
   return null;
 }
 
+// @follows ERR_STORE_UNREACHABLE
 withEtcd('only client certificates from the right authority are accepted', async (t) => {
   const folder = temporaryFolder(t);
   const [ours, other] = [new Authority(folder, 'ours'), new Authority(folder, 'other')];
@@ -52,7 +53,11 @@ withEtcd('only client certificates from the right authority are accepted', async
   await refused(store(t, server.url, stranger).nodes(), /refuses the client's certificate/);
   await refused(store(t, server.url, { ca: ours.pem }).nodes(), /refuses the client's certificate/);
   const plain = server.url.replace('https:', 'http:');
-  await assert.rejects(store(t, plain).nodes(), { message: /it may require https/ });
+  await assert.rejects(store(t, plain).nodes(), {
+    code: 'ERR_STORE_UNREACHABLE',
+    message: /it may require https/,
+  });
+  await store(t, plain.replace('http:', 'https:'), { ca: ours.pem, ...client }).nodes();
   const elsewhere = server.url.replace('127.0.0.1', 'localhost');
   await refused(store(t, elsewhere, { ca: ours.pem, ...client }).nodes(), /for another name/);
 });

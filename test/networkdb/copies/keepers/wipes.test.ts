@@ -104,6 +104,7 @@ slow('a member that was cut off undoes a wipe, so that its entries outlast its l
   });
 });
 
+// @follows WARN_NOT_WIPED
 slow(
   'a forget beside a failed member says that it has not wiped, and its advice works',
   async () => {

@@ -69,6 +69,7 @@ slow('it is ready again without a restart once it shares a key, and has caught u
       });
 });
 
+// @follows WARN_ONE_COPY
 slow('its flush warns, and the advice brings the write to the others', async () => {
   await simulate({}, async (world) => {
     const [a, , c] = await shutOutThird(world);

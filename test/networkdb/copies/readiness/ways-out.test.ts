@@ -80,6 +80,7 @@ const FORGET = 'run networkdb forget';
 const SAME_KEY = 'the same CLUSTER_KEYS';
 const PORTS = 'its own ports';
 
+// @follows WARN_JOINING
 scene('more silent hosts than ready ones', [FORGET, OFF_THE_SEEDS, IGNORE], async (world) => {
   list(world, 1, 2, 3);
   const [last, ...dead] = await startHolders(world, [1, 2, 3], DNS);

@@ -285,6 +285,7 @@ slow(
   },
 );
 
+// @follows ERR_ENTRY_NOT_FOUND
 test('an entry ends when its node leaves the network, and a return does not revive it', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const [network] = await joined(world);
@@ -292,7 +293,12 @@ test('an entry ends when its node leaves the network, and a return does not revi
     network!.leave();
     assert.throws(() => tracked.update({ tab: 'b' }), { code: 'ERR_NETWORK_NOT_JOINED' });
     const [again] = online(await joined(world));
-    assert.throws(() => tracked.update({ tab: 'b' }), { code: 'ERR_ENTRY_NOT_FOUND' });
+    assert.throws(() => tracked.update({ tab: 'b' }), {
+      code: 'ERR_ENTRY_NOT_FOUND',
+      message: /has ended; track it again/,
+    });
     assert.equal(again!.count(), 0);
+    again!.track('ann', { tab: 'a' }).update({ tab: 'b' });
+    assert.equal(again!.count(), 1);
   });
 });
