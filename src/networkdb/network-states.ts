@@ -25,8 +25,8 @@ export interface PerNetwork<State> {
   entries(): Iterable<readonly [network: string, state: State]>;
 }
 
-/** The states of all components on one network that share a lifetime. Each is stored with the call that ends it. */
-type Scope = Map<PerNetwork<unknown>, { readonly state: unknown; readonly end: () => void }>;
+/** Drops a component's state on a network. @returns the call that ends that state, if there was one */
+type Drop = (network: string) => (() => void) | undefined;
 
 /** The state of the networks that this node is on, or has left lately. */
 export class NetworkStates {
@@ -35,7 +35,8 @@ export class NetworkStates {
    * its own, and says why. They must not throw.
    */
   readonly onReaped: Set<(network: string) => void> = new Set();
-  readonly #networks = new Map<string, Record<Lifetime, Scope>>();
+  readonly #networks = new Set<string>();
+  readonly #drops: Record<Lifetime, Drop[]> = { untilLeave: [], untilReaped: [] };
 
   /**
    * Declares state that a leave drops.
@@ -61,23 +62,17 @@ export class NetworkStates {
   }
 
   join(network: string): void {
-    if (this.has(network)) return;
-    this.#networks.set(network, { untilLeave: new Map(), untilReaped: new Map() });
+    this.#networks.add(network);
   }
 
   leave(network: string): void {
-    const scopes = this.#networks.get(network);
-    if (scopes === undefined) return;
-    const dropped = scopes.untilLeave;
-    scopes.untilLeave = new Map();
-    for (const { end } of dropped.values()) end();
+    for (const end of this.#drops.untilLeave.map((drop) => drop(network))) end?.();
   }
 
   reap(network: string): void {
-    const scopes = this.#networks.get(network);
-    if (scopes === undefined) return;
-    this.#networks.delete(network);
-    for (const { end } of [...scopes.untilLeave.values(), ...scopes.untilReaped.values()]) end();
+    if (!this.#networks.delete(network)) return;
+    const drops = Object.values(this.#drops).flat();
+    for (const end of drops.map((drop) => drop(network))) end?.();
     for (const listener of this.onReaped) listener(network);
   }
 
@@ -87,21 +82,25 @@ export class NetworkStates {
     end?: (state: State) => void,
   ): PerNetwork<State> {
     const networks = this.#networks;
-    const declared: PerNetwork<State> = {
-      get: (network) => networks.get(network)?.[lifetime].get(declared)?.state as State | undefined,
-      of: (network) => declared.get(network) ?? add(network),
+    const states = new Map<string, State>();
+    this.#drops[lifetime].push((network) => {
+      const state = states.get(network) as State;
+      return states.delete(network) ? () => end?.(state) : undefined;
+    });
+    const add = (network: string): State => {
+      const state = create();
+      if (networks.has(network)) states.set(network, state);
+      return state;
+    };
+    return {
+      get: (network) => states.get(network),
+      of: (network) => states.get(network) ?? add(network),
       *entries() {
-        for (const network of networks.keys()) {
-          const state = declared.get(network);
+        for (const network of networks) {
+          const state = states.get(network);
           if (state !== undefined) yield [network, state];
         }
       },
     };
-    const add = (network: string): State => {
-      const state = create();
-      networks.get(network)?.[lifetime].set(declared, { state, end: () => end?.(state) });
-      return state;
-    };
-    return declared;
   }
 }

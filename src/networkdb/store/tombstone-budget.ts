@@ -35,7 +35,7 @@ export class TombstoneBudget {
   readonly #maxBytes: number;
   readonly #isNeeded: IsNeeded;
   readonly #byTable = new TableMap<Share>();
-  readonly #byBytes = new Heap<Share>(givesWayBefore, 'index');
+  readonly #byBytes = new Heap<Share>((it) => -laterBytes(it), 'index', hasEarlier);
   #bytes = 0;
 
   constructor(maxBytes: number, isNeeded: IsNeeded) {
@@ -54,7 +54,7 @@ export class TombstoneBudget {
     const share = known ?? {
       index: -1,
       bytes: 0,
-      queue: new Heap<Tombstone, 'budgetIndex'>(isEarlier, 'budgetIndex'),
+      queue: new Heap<Tombstone, 'budgetIndex'>((it) => it.time, 'budgetIndex', isEarlier),
     };
     share.queue.add(tombstone);
     this.#count(share, bytesOf(tombstone));
@@ -111,9 +111,8 @@ export function isEarlier(a: Ranked, b: Ranked): boolean {
   return a.table === b.table ? a.keyspace < b.keyspace : a.table < b.table;
 }
 
-function givesWayBefore(a: Share, b: Share): boolean {
-  const lead = laterBytes(a) - laterBytes(b);
-  return lead === 0 ? isEarlier(firstOf(a), firstOf(b)) : lead > 0;
+function hasEarlier(a: Share, b: Share): boolean {
+  return isEarlier(firstOf(a), firstOf(b));
 }
 
 /** The bytes of all but the earliest tombstone of a table. */

@@ -30,7 +30,7 @@ interface Share<Kind extends Queue = Queue> {
 class Shares<Kind extends Queue> {
   size = 0;
   readonly byTable: TableMap<Share<Kind>> = new TableMap();
-  readonly bySize: Heap<Share<Kind>> = new Heap<Share<Kind>>(givesWayBefore, 'index');
+  readonly bySize = new Heap<Share<Kind>>((it) => -it.queue.size, 'index', givesWayBefore);
   readonly #newQueue: () => Kind;
 
   constructor(newQueue: () => Kind) {
@@ -62,7 +62,7 @@ export class Tombstones {
   /** The limit on the tombstones' bytes, or null if there is none. Set it before the first tombstone is added. */
   budget: TombstoneBudget | null = null;
   readonly #expiring = new Shares(() => new ExpiringTombstones());
-  readonly #lasting = new Shares(() => new Heap<Tombstone>(isOlder, 'index'));
+  readonly #lasting = new Shares(() => new Heap<Tombstone>((it) => it.time, 'index', isEarlier));
   /** Tombstones that expire by this time are excluded from the checksums, since members reap at different times. */
   #lateUntil = 0;
   readonly #exempt = new Set<Tombstone>();

@@ -2,7 +2,7 @@ import type { KeptBytes } from '../../codec/index.ts';
 import type { Clock, GossipError } from '../../runtime/index.ts';
 import { ignoringRejections } from '../../runtime/index.ts';
 import type { TableCodec } from '../replica/values/codecs.ts';
-import { decodeKept, runsHostCode, utf8 } from '../replica/values/codecs.ts';
+import { keptDecoder, runsHostCode, utf8 } from '../replica/values/codecs.ts';
 
 /*
  * One member's verdict on a value. A program may read different keys of a table through different handles, and does not
@@ -101,8 +101,8 @@ export class CodecRuns {
     const startedAt = this.#clock.now();
     try {
       // The program has not asked for this read, so it must not die of it.
-      if (runsHostCode(codec)) ignoringRejections(() => decodeKept(codec, value));
-      else decodeKept(codec, value);
+      if (runsHostCode(codec)) ignoringRejections(() => keptDecoder(codec)(value));
+      else keptDecoder(codec)(value);
       return null;
     } catch (error) {
       return error as GossipError;

@@ -20,8 +20,7 @@ export function checkFields(what: string, options: object, known: readonly strin
     const text = `${what}: the options must be an object; it takes ${known.join(', ')}`;
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'options' });
   }
-  const unknown = Object.keys(options).find((field) => !known.includes(field));
-  if (unknown !== undefined) refuse(what, unknown, known);
+  for (const field of Object.keys(options)) if (!known.includes(field)) refuse(what, field, known);
 }
 
 /** The options of a call that a release let pass unchecked. */
@@ -53,10 +52,12 @@ export interface UsageWarner {
 export function tolerateFields(call: ToleratedFields, options: unknown, warn: UsageWarner): void {
   if (typeof options !== 'object' || options === null) return;
   const { what, known, decisive = [], foreign } = call;
-  const unknown = Object.keys(options).filter((field) => !known.includes(field));
-  for (const field of unknown) {
+  const unknown: string[] = [];
+  for (const field of Object.keys(options)) {
+    if (known.includes(field)) continue;
     const isMisspelt = decisive.some((name) => isNear(name.toLowerCase(), field.toLowerCase()));
     if (isMisspelt || foreign?.test(field) === true) refuse(what, field, known);
+    unknown.push(field);
   }
   for (const field of unknown.slice(0, MAX_WARNINGS)) {
     const text = `${what}: there is no option '${field}', so it is ignored${choices(field, known)}`;

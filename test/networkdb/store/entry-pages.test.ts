@@ -77,6 +77,20 @@ slow('pages track added and deleted entries and the checksum of every range', ()
   }
 });
 
+test('an entry finds its place whichever page is suggested, even one that has been replaced', () => {
+  const random = new SeededRandom(5);
+  const pages = new EntryPages<StoredEntry>();
+  const suggested: StoredEntry['page'][] = [null];
+  for (let step = 0; step < 2_000; step += 1) {
+    const entry = entryAt(randomBelow(random, 500), `k${step}`);
+    pages.add(entry, suggested[randomBelow(random, suggested.length)]);
+    if (!suggested.includes(entry.page)) suggested.push(entry.page);
+  }
+  const all = pages.toArray();
+  assert.equal(all.length, 2_000);
+  assert.deepEqual(all, all.toSorted(comparePositions));
+});
+
 test('a snapshot keeps its entries and checksums, which include uncounted tombstones, while the pages change', () => {
   const random = new SeededRandom(4);
   const pages = new EntryPages<StoredEntry>();

@@ -104,6 +104,14 @@ test('waitFor() waits on past an unreadable value, and reports it once', () =>
     assert.deepEqual([await waiting, reports], [null, 1]);
   }));
 
+test('waitFor() rejects for an aborted signal even if the key has a value', () =>
+  withPair(async ({ ours }) => {
+    ours.set('k', 'v');
+    const signal = AbortSignal.abort(new Error('gone'));
+    await assert.rejects(ours.waitFor('k', { signal }), /gone/);
+    assert.equal(await ours.waitFor('k', { signal: new AbortController().signal }), 'v');
+  }));
+
 test('waitFor() ends with its timeout, its signal or the node, and names no secret key', () =>
   withPair(async ({ db, network, ours }) => {
     const { watchers } = db.stats().tables;

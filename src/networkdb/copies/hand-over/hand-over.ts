@@ -124,7 +124,7 @@ export function handOver(
     candidates().every((it) => !attachments.isReady(network, it) && !outboxes.links.isUsable(it)) &&
     bystandersOf(state, network).some((it) => outboxes.links.isUsable(it));
   const asked = new Set<string>();
-  const isLarge = store.bytes.of(keyspaces) > SMALL_BYTES;
+  const isLarge = store.bytesOf(keyspaces) > SMALL_BYTES;
   const fetchingSince = new Map<string, number>();
   const isAboutToFetch = (name: string): boolean =>
     isLarge &&

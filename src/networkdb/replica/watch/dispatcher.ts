@@ -37,7 +37,7 @@ export class Dispatcher {
    * heap. The others go into `#heap`.
    */
   readonly #queue = new Fifo<Dispatched>();
-  readonly #heap = new Heap<Dispatched>(isBefore, 'index');
+  readonly #heap = new Heap<Dispatched>((it) => it.position, 'index', isBefore);
   #lastQueued: Dispatched | null = null;
   #lastSerial = 0;
 

@@ -3,7 +3,7 @@ import { checkFields, checkWait, Feed, SKIPPED, StateError } from '../../../runt
 import { checkArgument, CODEC } from '../../arguments.ts';
 import type { Uses } from '../../replica/context.ts';
 import type { TableCodec } from '../../replica/values/codecs.ts';
-import { decodeKept, encodeMessage } from '../../replica/values/codecs.ts';
+import { encodeMessage, keptDecoder } from '../../replica/values/codecs.ts';
 import { Watch } from '../../replica/watch/watch.ts';
 import { networkOf } from '../../store/keyspaces.ts';
 import type { PresenceEntry, Slot } from './roster.ts';
@@ -112,7 +112,7 @@ export class Presence<T> {
     if (slot.decodedBy === this.#codec) return slot.decoded as PresenceEntry<T> | null;
     let decoded: PresenceEntry<T> | null = null;
     try {
-      const state = decodeKept(this.#codec, stateOf(entry));
+      const state = keptDecoder(this.#codec)(stateOf(entry));
       decoded = Object.freeze({ id, state, status, member: entry.owner, time: entry.time });
     } catch (error) {
       const resource = {
