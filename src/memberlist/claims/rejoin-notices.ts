@@ -1,4 +1,4 @@
-import type { DeadMessage, PushPullNode } from '../../codec/index.ts';
+import type { AliveMessage, DeadMessage, PushPullNode } from '../../codec/index.ts';
 import { equalBytes } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress } from '../../runtime/index.ts';
@@ -47,6 +47,12 @@ export class RejoinNotices {
     this.#failed.set(name, { incarnation, startId });
     const [oldest = name] = this.#failed.keys();
     if (this.#failed.size > config.limits.maxMembers) this.#failed.delete(oldest);
+  }
+
+  /** Whether the very process of a claim has been declared dead. */
+  hasFailed({ node, startId }: AliveMessage): boolean {
+    const failed = this.#failed.get(node);
+    return failed !== undefined && startId.length > 0 && equalBytes(failed.startId, startId);
   }
 
   /**

@@ -22,6 +22,8 @@ export interface Broadcast {
   readonly key: string | null;
   /** Called once when the message has left the queue for good: sent often enough, replaced or dropped. */
   readonly finished?: (() => void) | undefined;
+  /** Whether it is sent only as often as in the smallest cluster. */
+  readonly isBrief?: boolean | undefined;
 }
 
 /** Options of a {@link BroadcastQueue}. */
@@ -114,7 +116,7 @@ export class BroadcastQueue {
 
   /** Adds a message, replacing the queued one of the same key. */
   queue(broadcast: Broadcast): void {
-    const { key, message } = broadcast;
+    const { isBrief, key, message } = broadcast;
     const finished = broadcast.finished && guarded(broadcast.finished, this.#onError);
     const replaced = key === null ? undefined : this.#byKey.get(key);
     if (replaced !== undefined) this.#remove(replaced);
@@ -122,7 +124,7 @@ export class BroadcastQueue {
       transmits: 0,
       length: message.length,
       id: this.#nextId,
-      broadcast: { message, key, finished },
+      broadcast: { message, key, finished, isBrief },
     });
     this.#nextId += 1;
     if (replaced !== undefined) return this.#finish([replaced]);
@@ -173,7 +175,10 @@ export class BroadcastQueue {
 
   #take(overheadBytes: number, limitBytes: number, lastTier: number): Uint8Array[] {
     if (this.#ordered.length === 0) return [];
-    const transmitsMax = retransmitLimit(this.#options.retransmitMult, this.#options.nodeCount());
+    const { nodeCount, retransmitMult } = this.#options;
+    const transmitsMax = retransmitLimit(retransmitMult, nodeCount());
+    const isSpent = ({ broadcast, transmits }: Entry): boolean =>
+      transmits >= (broadcast.isBrief === true ? retransmitMult : transmitsMax);
     const taken: Entry[] = [];
     let cursor = { chunk: 0, index: 0 };
     let room = limitBytes - overheadBytes;
@@ -191,9 +196,9 @@ export class BroadcastQueue {
     }
     for (const sent of taken) {
       sent.transmits += 1;
-      if (sent.transmits < transmitsMax) this.#add(sent);
+      if (!isSpent(sent)) this.#add(sent);
     }
-    this.#finish(taken.filter(({ transmits }) => transmits >= transmitsMax));
+    this.#finish(taken.filter(isSpent));
     return taken.map((sent) => sent.broadcast.message);
   }
 

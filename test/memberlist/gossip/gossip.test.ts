@@ -113,6 +113,33 @@ test('a message is sent a bounded number of times, then never again', async () =
   await cluster.settle(raw.close());
 });
 
+test('a claim that only raises the incarnation is relayed as briefly as among a few members', async () => {
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(12, QUIET);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
+  const claim = raw.alive({ node: 'other', address: Uint8Array.of(10, 0, 9, 9) });
+  const relaysOf = (changes: Partial<AliveMessage>): number => {
+    let count = 0;
+    cluster.network.onPacket = (from, _to, bytes) => {
+      if (from.host !== raw.address.host && Buffer.from(bytes).includes('other')) count += 1;
+    };
+    for (const node of nodes) raw.send(node, { ...claim, ...changes });
+    cluster.runFor(5_000);
+    return count / nodes.length;
+  };
+  cluster.runFor(5_000);
+  // mult x one or two digits, of which the first goes to three at once
+  const [brief, full] = [4 + 2, 2 * 4 + 2];
+  assert.equal(relaysOf({ incarnation: 1 }), full, 'a newcomer');
+  assert.equal(relaysOf({ incarnation: 2 }), brief, 'nothing new');
+  for (const node of nodes)
+    raw.send(node, { type: 'suspect', incarnation: 2, node: 'other', from: 'n1' });
+  assert.equal(relaysOf({ incarnation: 3 }), full, 'the end of a suspicion');
+  assert.equal(relaysOf({ incarnation: 4, metadata: Uint8Array.of(1) }), full, 'new metadata');
+  await cluster.close();
+  await cluster.settle(raw.close());
+});
+
 test('an idle cluster gossips nothing', async () => {
   const cluster = new MemberCluster();
   await cluster.spawnJoined(4, QUIET);

@@ -1,8 +1,10 @@
 // One member tells a start, a drain, a stop or a kill to all others, and they do not gossip it.
 import assert from 'node:assert/strict';
 
+import { MESSAGE_TYPE } from '../../../src/codec/index.ts';
 import type { Network } from '../../../src/index.ts';
 import { NetworkDB, utf8 } from '../../../src/index.ts';
+import { BroadcastQueue } from '../../../src/memberlist/index.ts';
 import type { SimProcess, World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 import { LAST_RELEASE, loadRelease } from '../../../testkit/released.ts';
@@ -231,6 +233,25 @@ slow('after a heal, no member repeats an announcement to a neighbour that has it
     await world.sleep(600);
     const { packets } = await costOf(world, () => world.sleep(2_000));
     atMost(packets / hosts.length, 10, 'packets');
+  });
+});
+
+slow('after a heal, each member relays the claim of each other only a few times', async (t) => {
+  await simulate({ nodes: 16 }, async (world) => {
+    const hosts = world.nodes.map(({ host }) => host);
+    world.partition([hosts.filter((_, at) => at % 2 === 1)]);
+    await world.sleep(90_000);
+    const spies = (['getBroadcasts', 'takeFresh'] as const).map((name) =>
+      t.mock.method(BroadcastQueue.prototype, name),
+    );
+    world.heal();
+    await world.until(() => world.hasOneView(), { withinMs: 5_000 });
+    await world.sleep(3_000);
+    const relays = spies
+      .flatMap(({ mock }) => mock.calls.flatMap(({ result }) => result ?? []))
+      .filter(([type]) => type === MESSAGE_TYPE.alive);
+    // Real news is relayed 8 times, and a member of the other side may make two claims.
+    atMost(relays.length / hosts.length ** 2, 6, 'relays');
   });
 });
 
