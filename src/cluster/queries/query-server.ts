@@ -151,12 +151,14 @@ async function* piecesOf(promised: Answer | Promise<Answer>): AsyncGenerator<Uin
   try {
     const answer = await promised;
     let text = '';
-    for await (const line of answer) {
-      text += lineOf(line);
-      if (Symbol.iterator in answer && text.length < PIECE_LENGTH) continue;
-      yield utf8(text);
-      text = '';
-    }
+    if (Symbol.iterator in answer) {
+      for (const line of answer) {
+        text += lineOf(line);
+        if (text.length < PIECE_LENGTH) continue;
+        yield utf8(text);
+        text = '';
+      }
+    } else for await (const line of answer) yield utf8(lineOf(line));
     yield utf8(text + lineOf({ end: true }));
   } catch (error) {
     yield utf8(lineOf({ failed: messageOf(error) }));

@@ -87,7 +87,9 @@ export class LineReader {
     if (this.#rest.length > MAX_LINE_LENGTH) {
       throw new CodecError('ERR_CODEC_LIMIT', 'a line of an answer is too long');
     }
-    return lines.map(readLine);
+    // An answer about many changes mostly repeats one line.
+    let line: AnswerLine;
+    return lines.map((text, at) => (text === lines[at - 1] ? line : (line = readLine(text))));
   }
 }
 

@@ -51,46 +51,36 @@ export class CodecRuns {
       const readers: TableCodec<unknown>[] = [];
       for (const codec of codecs) {
         if (this.#isSpent) return OUT_OF_TIME;
-        const problem = yield* this.#problemOf(codec, value);
-        if (problem === null) readers.push(codec);
+        const problem = problemOf(yield* this.#errorOf(codec, value));
+        if (problem === undefined) readers.push(codec);
         else if ((yield* this.#errorOf(codec, present)) === null)
           return { problem, replacesReadable: true };
       }
       if (readers.some((codec) => strictest.includes(codec))) return {};
       for (const codec of readers) if ((yield* this.#errorOf(codec, present)) === null) return {};
     }
-    return (yield* this.#refusalOfAll(strictest, value)) ?? {};
-  }
-
-  /** Judges the value that a key has now. Any codec may be the one that it is meant for. */
-  *judgeStored(codecs: Codecs, value: KeptBytes): Steps<CodecVerdict> {
-    return (yield* this.#refusalOfAll(codecs, value)) ?? {};
+    return yield* this.judgeStored(strictest, value);
   }
 
   get #isSpent(): boolean {
     return this.spentMs >= this.#budgetMs;
   }
 
-  /** @returns null if one of the codecs reads the value */
-  *#refusalOfAll(codecs: Codecs, value: KeptBytes): Steps<CodecVerdict | null> {
+  /** Judges a value for which any of the codecs may be meant, such as the one that a key has now. */
+  *judgeStored(codecs: Codecs, value: KeptBytes): Steps<CodecVerdict> {
     // Only the text is kept, because the error of a schema holds all that it has found wrong.
     let problem: string | undefined;
     let withField: string | undefined;
     for (const codec of codecs) {
       if (this.#isSpent) return OUT_OF_TIME;
       const error = yield* this.#errorOf(codec, value);
-      if (error === null) return null;
+      if (error === null) return {};
       problem ??= problemOf(error);
       // A schema that names a field has accepted the value's type, so the value is probably meant for it.
       if (error.fields['field'] !== undefined) withField ??= problemOf(error);
     }
     problem = withField ?? problem;
-    return problem === undefined ? null : { problem, replacesReadable: false };
-  }
-
-  *#problemOf(codec: TableCodec<unknown>, value: KeptBytes): Steps<string | null> {
-    const error = yield* this.#errorOf(codec, value);
-    return error === null ? null : problemOf(error);
+    return problem === undefined ? {} : { problem, replacesReadable: false };
   }
 
   *#errorOf(codec: TableCodec<unknown>, value: KeptBytes): Steps<GossipError | null> {
@@ -123,8 +113,9 @@ function strictestOf(codecs: Codecs): Codecs {
 }
 
 /** Says why a codec has refused a value. The message of the cause is not used, because it may quote the value. */
-function problemOf({ cause, message }: GossipError): string {
-  return cause instanceof SyntaxError && cause.message.includes('JSON') ? NOT_VALID_JSON : message;
+function problemOf(error: GossipError | null): string | undefined {
+  const isJson = error?.cause instanceof SyntaxError && error.cause.message.includes('JSON');
+  return isJson ? NOT_VALID_JSON : error?.message;
 }
 
 const STEP_RUNS = 10;

@@ -3,6 +3,7 @@ import type { Actor } from './actors.ts';
 import type { Change } from './change.ts';
 import { beating } from './actors.ts';
 import type { CommandContext } from './command.ts';
+import { liveOf } from './copies.ts';
 import { EXIT, Failure } from './failure.ts';
 import { valueShown } from './holders.ts';
 import { printResult, tellNotes } from './output.ts';
@@ -25,7 +26,7 @@ export async function changeEntry(
   const { keys, doubts } = await actor.merged(context.terminal, table, { key });
   tellNotes(context.terminal, doubts);
   const [held] = [...keys];
-  const old = held?.live?.value ?? null;
+  const old = liveOf(held)?.value ?? null;
   // A lasting entry there was written by an earlier release's `set`, and deleting it is the cure.
   if (isRegistryTable(table) && old === null)
     throw new Failure(EXIT.problem, `${registryText(table)}\n${REGISTRY_ADVICE}`);

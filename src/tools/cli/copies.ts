@@ -20,8 +20,8 @@ export interface Merged {
   readonly key: string;
   /** The newest version. Its value is null if it is a delete. */
   readonly newest: Version;
-  /** The newest version that has a value. */
-  readonly live: Version | null;
+  /** The newest version with a value, if `newest` is a delete. */
+  readonly older: Version | null;
   /** Whether some member holds another version, or none. */
   readonly isDisputed: boolean;
 }
@@ -61,18 +61,6 @@ export interface CopyScope {
 }
 
 type Client = Cluster['client'];
-
-/** A key while the copies are merged. */
-interface Merging {
-  readonly table: string;
-  readonly key: string;
-  readonly newest: Version;
-  /** The newest version with a value, if `newest` is a delete. */
-  readonly older: Version | null;
-  readonly isDisputed: boolean;
-  /** How many members hold the key. */
-  readonly copies: number;
-}
 
 /** The members that had the same copy, the preferred one first. */
 type Holders = readonly [Holder, ...Holder[]];
@@ -134,27 +122,19 @@ export async function mergeCopies(
       return null;
     }
   };
-  let merged: Iterable<Merging> = [];
+  let merged: Iterable<Merged> = [];
   let open: { close(): void } | undefined;
   for (const holders of await distinct(client, members, place, tables, doubt)) {
     const copy = await readAny(holders);
     if (copy === null) continue;
-    merged = withCopy(merged, closing(copy));
+    merged = withCopy(merged, closing(copy), sources.length === 1);
     // Merging at once keeps the temporary files at three copies, however many members differ.
     const spool = sources.length > 1 ? spooled(merged, scratch) : undefined;
     if (spool !== undefined) merged = closing(spool);
     open = spool ?? copy;
   }
-  const keys = finished(merged, sources.length);
   const isWhole = doubts.length === 0;
-  return {
-    keys,
-    sources,
-    doubts,
-    isWhole,
-    unread,
-    close: () => open?.close(),
-  };
+  return { keys: merged, sources, doubts, isWhole, unread, close: () => open?.close() };
 }
 
 function byTableAndKey(a: Pick<Merged, 'table' | 'key'>, b: Pick<Merged, 'table' | 'key'>): number {
@@ -162,36 +142,29 @@ function byTableAndKey(a: Pick<Merged, 'table' | 'key'>, b: Pick<Merged, 'table'
 }
 
 function* withCopy(
-  merged: Iterable<Merging>,
+  merged: Iterable<Merged>,
   copy: Iterable<KeyedVersion>,
-): Generator<Merging, void> {
+  isFirst: boolean,
+): Generator<Merged, void> {
   for (const [known, version] of paired(merged, copy, byTableAndKey)) {
     if (version === undefined) {
-      yield known as Merging;
+      yield { ...(known as Merged), isDisputed: true };
       continue;
     }
-    const isSame = known !== undefined && isEqual(known.newest, version);
-    const [newest, live] = [newerOf(known?.newest ?? null, version), known ? liveOf(known) : null];
+    const [newest, live] = [newerOf(known?.newest ?? null, version), liveOf(known)];
     yield {
       table: version.table,
       key: version.key,
       newest,
       older: newest.value !== null ? null : version.value === null ? live : newerOf(live, version),
-      isDisputed: known !== undefined && (known.isDisputed || !isSame),
-      copies: (known?.copies ?? 0) + 1,
+      isDisputed: known ? known.isDisputed || !isEqual(known.newest, version) : !isFirst,
     };
   }
 }
 
-function* finished(merged: Iterable<Merging>, allCopies: number): Generator<Merged, void> {
-  for (const one of merged) {
-    const { table, key, newest, isDisputed, copies } = one;
-    yield { table, key, newest, live: liveOf(one), isDisputed: isDisputed || copies < allCopies };
-  }
-}
-
-function liveOf({ newest, older }: Merging): Version | null {
-  return newest.value === null ? older : newest;
+/** The newest version of a key that has a value. */
+export function liveOf(held: Merged | undefined): Version | null {
+  return held?.newest.value === null ? held.older : (held?.newest ?? null);
 }
 
 function spooled<Item>(items: Iterable<Item>, scratch: Scratch): Spool<Item> {

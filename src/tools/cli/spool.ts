@@ -9,24 +9,27 @@ import { printable } from '../../runtime/index.ts';
 /** Where a long list goes. */
 export type Scratch = Pick<Terminal, 'openScratch' | 'tell'>;
 
-/** Gives some items as a JSON array. */
-type Block = () => string;
+/** Gives some items. */
+type Block<Item> = () => readonly Item[];
 
-/** Text that a list keeps in memory, and that is sorted at once. */
+/** How much a list keeps in memory, and sorts at once, by `lengthOf`. */
 const MEMORY_LENGTH = 2 * 1024 * 1024;
 const BLOCK_LENGTH = 32_768;
+/** The blocks of an unsorted list. Even with each character escaped, one fits into the body of a query. */
+const BATCH_LENGTH = 512 * 1024;
+const BATCH_ITEMS = 2_000;
 /** A merge holds one block of each run. Together they may have this length. */
 const MERGE_LENGTH = 16 * 1024 * 1024;
 
-/** A list of JSON values that can be read many times. Close it to free its file. */
+/** A list of JSON values that can be read many times. Its items must not change. Close it to free its file. */
 export class Spool<Item> implements Iterable<Item> {
   length = 0;
   readonly #blocks: Blocks;
   readonly #compare: ((a: Item, b: Item) => number) | undefined;
   /** Each run is in order. */
-  readonly #runs: Block[][] = [];
+  readonly #runs: Block<Item>[][] = [];
   #last: Item | undefined;
-  #waiting: { readonly item: Item; readonly text: string }[] = [];
+  #waiting: Item[] = [];
   #waitingLength = 0;
   #longestBlock = BLOCK_LENGTH;
 
@@ -37,17 +40,24 @@ export class Spool<Item> implements Iterable<Item> {
   }
 
   add(item: Item): void {
-    const text = JSON.stringify(item);
-    this.#waiting.push({ item, text });
+    const length = lengthOf(item);
+    const [limit, items] = this.#compare ? [MEMORY_LENGTH, Infinity] : [BATCH_LENGTH, BATCH_ITEMS];
+    if (this.#waitingLength + length > limit || this.#waiting.length === items) this.#store();
+    this.#waiting.push(item);
     this.length += 1;
-    this.#waitingLength += text.length;
-    if (this.#waitingLength >= (this.#compare ? MEMORY_LENGTH : BLOCK_LENGTH)) this.#store();
+    this.#waitingLength += length;
   }
 
   [Symbol.iterator](): Iterator<Item, void> {
     this.#store();
     this.#reduceRuns();
     return this.#merged(this.#runs);
+  }
+
+  /** The items of a list without `compare`, in batches for queries. An item that is too large for one comes alone. */
+  *batches(): Generator<readonly Item[], void> {
+    this.#store();
+    for (const block of this.#runs[0] ?? []) yield block();
   }
 
   close(): void {
@@ -57,28 +67,30 @@ export class Spool<Item> implements Iterable<Item> {
   /** Input that is in order already makes a single run. */
   #store(): void {
     const [waiting, compare, last] = [this.#waiting, this.#compare, this.#last];
-    if (compare !== undefined) waiting.sort((a, b) => compare(a.item, b.item));
+    if (compare !== undefined) waiting.sort(compare);
     const [first] = waiting;
     if (first === undefined) return;
-    if (last === undefined || (compare?.(last, first.item) ?? 0) > 0) this.#runs.push([]);
-    this.#keep(waiting, this.#runs.at(-1) ?? []);
-    [this.#last, this.#waiting, this.#waitingLength] = [waiting.at(-1)?.item, [], 0];
+    if (last === undefined || (compare?.(last, first) ?? 0) > 0) this.#runs.push([]);
+    const run = this.#runs.at(-1) ?? [];
+    if (compare === undefined) run.push(this.#blocks.keep(waiting, this.#waitingLength));
+    else this.#keep(waiting, run);
+    [this.#last, this.#waiting, this.#waitingLength] = [waiting.at(-1), [], 0];
   }
 
   /** Adds items to the end of a run. */
-  #keep(items: Iterable<{ readonly text: string }>, run: Block[]): Block[] {
-    let [texts, length]: [string[], number] = [[], 0];
+  #keep(items: Iterable<Item>, run: Block<Item>[]): Block<Item>[] {
+    let [block, length]: [Item[], number] = [[], 0];
     const endBlock = (): void => {
-      run.push(this.#blocks.keep(`[${texts.join()}]`));
+      run.push(this.#blocks.keep(block, length));
       this.#longestBlock = Math.max(this.#longestBlock, length);
-      [texts, length] = [[], 0];
+      [block, length] = [[], 0];
     };
-    for (const { text } of items) {
-      texts.push(text);
-      length += text.length;
+    for (const item of items) {
+      block.push(item);
+      length += lengthOf(item);
       if (length >= BLOCK_LENGTH) endBlock();
     }
-    if (texts.length > 0) endBlock();
+    if (block.length > 0) endBlock();
     return run;
   }
 
@@ -87,16 +99,15 @@ export class Spool<Item> implements Iterable<Item> {
     const width = Math.max(2, Math.floor(MERGE_LENGTH / this.#longestBlock));
     while (this.#runs.length > width) {
       const runs = this.#runs.splice(0);
-      while (runs.length > 0)
-        this.#runs.push(this.#keep(asTexts(this.#merged(runs.splice(0, width))), []));
+      while (runs.length > 0) this.#runs.push(this.#keep(this.#merged(runs.splice(0, width)), []));
       this.#last = undefined;
     }
   }
 
-  *#merged(runs: readonly (readonly Block[])[]): Generator<Item, void> {
+  *#merged(runs: readonly (readonly Block<Item>[])[]): Generator<Item, void> {
     const compare = this.#compare;
     if (runs.length < 2 || compare === undefined) {
-      for (const block of runs[0] ?? []) yield* JSON.parse(block()) as Item[];
+      for (const block of runs[0] ?? []) yield* block();
       return;
     }
     const half = runs.length >> 1;
@@ -108,8 +119,12 @@ export class Spool<Item> implements Iterable<Item> {
   }
 }
 
-function* asTexts(items: Iterable<unknown>): Generator<{ readonly text: string }, void> {
-  for (const item of items) yield { text: JSON.stringify(item) };
+/** About the bytes that a value takes in memory. */
+function lengthOf(value: unknown): number {
+  if (typeof value !== 'object') return typeof value === 'string' ? 8 + value.length : 8;
+  let length = 8;
+  for (const name in value) length += lengthOf(value[name as keyof object]);
+  return length;
 }
 
 /** Keeps the first blocks in memory, and the others in a file if it can. */
@@ -123,19 +138,20 @@ class Blocks {
     this.#scratch = scratch;
   }
 
-  keep(text: string): Block {
+  keep<Item>(items: readonly Item[], length: number): Block<Item> {
     if (this.#heldLength >= MEMORY_LENGTH && !this.#hasFailed) {
       try {
         this.#file ??= this.#scratch.openScratch?.();
-        if (this.#file !== undefined) return this.#file.keep(text);
+        const read = this.#file?.keep(JSON.stringify(items));
+        if (read !== undefined) return () => JSON.parse(read()) as Item[];
       } catch (error) {
         this.#hasFailed = true;
         const why = printable((error as Error).message);
         this.#scratch.tell(`note: using memory in place of a temporary file (set TMPDIR): ${why}`);
       }
     }
-    this.#heldLength += text.length;
-    return () => text;
+    this.#heldLength += length;
+    return () => items;
   }
 
   close(): void {

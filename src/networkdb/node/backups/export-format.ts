@@ -127,10 +127,11 @@ export class ExportReader {
     if (this.#text === '' && more !== '' && !more.startsWith('{')) this.#fail(NOT_AN_OBJECT);
     if (more.includes('\0')) this.#fail(NOT_AN_OBJECT);
     this.#text += more;
-    for (let at = more.indexOf('\\'); at >= 0; at = more.indexOf('\\', at + 1))
-      this.#backslashes += 1;
     const { length } = this.#text;
     if (length <= MAX_SHORT_LENGTH) return;
+    const uncounted = length - more.length > MAX_SHORT_LENGTH ? more : this.#text;
+    for (let at = uncounted.indexOf('\\'); at >= 0; at = uncounted.indexOf('\\', at + 1))
+      this.#backslashes += 1;
     if (this.#place === 'before') this.#fail(START_RULE);
     const leastBytes = length - ESCAPE_EXTRA * this.#backslashes;
     // The longest line has the largest value, with all of its characters escaped.

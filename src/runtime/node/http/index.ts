@@ -1,7 +1,6 @@
 import { hash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import type { RequestListener } from 'node:http';
-import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /** A running server. */
@@ -24,7 +23,8 @@ export async function servePrivately(
 ): Promise<PrivateServer> {
   const folder = `/${randomBytes(16).toString('hex')}/`;
   const digest = (text: string): Buffer => hash('sha256', text, 'buffer');
-  const server = createServer((request, response) => {
+  // An import of the module would load Node's fetch() with it, for every command.
+  const server = process.getBuiltinModule('node:http').createServer((request, response) => {
     const start = (request.url ?? '').slice(0, folder.length);
     if (timingSafeEqual(digest(start), digest(folder))) return listener(request, response);
     response.writeHead(404, { 'content-type': 'text/plain' });
