@@ -181,6 +181,19 @@ scene('blocked TCP: small writes arrive, and all works once it is allowed', asyn
   assert.equal(await caller!.call(b.db.name, 1), 1);
 });
 
+for (const what of ['a call', 'a call and then writes'])
+  scene(`blocked TCP is named within half a minute of ${what}`, async (world) => {
+    const [a, b] = await startPair(world, { compression: false });
+    await world.sleep(2_000);
+    world.cut(a.process, b.process, 'both', 'streams');
+    const calling = a.network.service('echo', json()).call(b.db.name, 1);
+    await assert.rejects(calling, /could not be sent/);
+    if (what !== 'a call') a.settings.set('logo', 'x'.repeat(5_000));
+    await warned(world, a, /^WARN_NO_LINK/, 30_000);
+    world.heal();
+    await staysQuiet(world, a, /^WARN_NO_LINK/);
+  });
+
 // @follows WARN_PATH_MTU
 for (const cure of ['the MTU of the path', 'maxPacketBytes'])
   scene(`a small MTU: correcting ${cure} ends the warning`, async (world) => {

@@ -1,4 +1,4 @@
-import type { Uses } from '../../../replica/context.ts';
+import type { Uses } from '../replica/context.ts';
 
 /*
  * Dials fail if a firewall blocks TCP, but also if the member has crashed or is cut off. Only a sign of life tells the
