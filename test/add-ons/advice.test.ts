@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
 
-import { rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
+import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
 import { registry } from '../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../src/index.ts';
+import type { Member } from '../support/advice.ts';
 import {
   neverWarns,
   restart,
@@ -75,3 +76,48 @@ scene('more keys than maxKeys: with a higher one, none is refused early', async 
   assert.equal(refusedBy(large, 2_000), 0);
   await neverWarns(world, large, /^WARN_LIMIT/);
 });
+
+scene('a loopback URL: with the address of its machine, calls go there', async (world) => {
+  const [caller, backend] = await startPair(world);
+  const [orders, own] = [caller, backend].map(({ network }) => registry(network, 'orders', json()));
+  const url = `http://${backend.process.host}:3000`;
+  const fetched = mock.method(globalThis, 'fetch', async () => new Response(null));
+  try {
+    for (const registered of ['http://127.0.0.1:3000', url]) {
+      own!.register({ url: registered });
+      await world.sleep(1_000);
+      await orders!.fetch('/');
+    }
+    await warned(world, caller, /^WARN_USAGE.*go to this machine instead.*register the url that/);
+    assert.equal(fetched.mock.calls.at(-1)?.arguments[0], `${url}/`);
+  } finally {
+    fetched.mock.restore();
+  }
+});
+
+scene(
+  'a limit that only the middleware knows: given to the store, it lets clients in',
+  async (world) => {
+    const limit = (): number => 5;
+    /** One client asks ten times a window. @returns how many requests pass after two windows */
+    const passedOn = async ({ network }: Member, options: object): Promise<number> => {
+      const store = expressStore(network, { name: 'api', sliding: true, ...options });
+      store.init({ windowMs: 10_000, limit });
+      let passed = 0;
+      for (let at = 0; at < 60; at += 1) {
+        if (store.increment('ann').totalHits <= limit() && at >= 20) passed += 1;
+        await world.sleep(1_000);
+      }
+      return passed;
+    };
+    const [blind, told] = [await start(world), await start(world)];
+    assert.equal(await passedOn(blind, {}), 0);
+    await warned(
+      world,
+      blind,
+      /^WARN_USAGE.*keep a client out; give expressStore\(\) the option limit/,
+    );
+    assert.ok((await passedOn(told, { limit })) >= 15);
+    await neverWarns(world, told, /^WARN_USAGE/);
+  },
+);

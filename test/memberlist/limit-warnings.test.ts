@@ -57,6 +57,12 @@ test('a record too large for a packet causes a warning that names the member', (
   assert.ok(Number(warnings[0].fields['sizeBytes']) > Number(warnings[0].fields['limitBytes']));
 });
 
+test('a delegate that keeps to its byte limit, as WARN_OVERSIZE advises, is sent', () => {
+  const getBroadcasts = (overhead: number, limit: number) => [new Uint8Array(limit - overhead)];
+  const [bench, told] = benchWith({}, { user: { getBroadcasts } });
+  assert.deepEqual([bench.parts.sender.takeBroadcasts(1_000, false).length, told], [1, []]);
+});
+
 test('a delegate that exceeds its byte limit causes a warning', () => {
   const getBroadcasts = (): Uint8Array[] => [new Uint8Array(3_000)];
   const [bench, told] = benchWith({}, { user: { getBroadcasts } });

@@ -517,3 +517,194 @@ for (const hasFile of [true, false])
       await world.until(() => seed.settings.has('vat'));
     },
   );
+
+scene('a long job: awaited in the callback of stop(), its writes arrive', async (world) => {
+  const seed = await start(world);
+  const jobOn = async ({ db, settings }: Member): Promise<void> => {
+    const end = db.node.beginJob();
+    await world.sleep(15_000);
+    try {
+      settings.set('vat', '19');
+    } finally {
+      end();
+    }
+  };
+  const hasty = await start(world, {}, { seed });
+  await Promise.all([assert.rejects(jobOn(hasty)), hasty.db.stop()]);
+  await warned(world, hasty, /^WARN_LISTENER.*its writes fail: await long jobs in the callback of/);
+  const patient = await start(world, {}, { seed });
+  const job = jobOn(patient);
+  await patient.db.stop(() => job);
+  assert.equal(seed.settings.get('vat'), '19');
+  await neverWarns(world, patient, /a job is still running/);
+});
+
+for (const cure of ['await network.flush\\(\\) before you leave', 'keep them in a tables file'])
+  scene(`a leave that nobody confirms: "${cure}" keeps the entries`, async (world) => {
+    const seed = await start(world);
+    const leaveCutOff = async (member: Member, isFlushed: boolean): Promise<void> => {
+      await world.sleep(2_000);
+      world.cut(member.process, seed.process);
+      member.settings.set('vat', '19');
+      if (isFlushed) {
+        await assert.rejects(member.network.flush({ members: 1, timeoutMs: 1_000 }));
+        world.heal();
+        await member.network.flush({ members: 1 });
+      }
+      member.network.leave();
+      await member.db.stop();
+      world.heal();
+    };
+    const hasty = await start(world, {}, { seed });
+    await leaveCutOff(hasty, false);
+    await warned(world, hasty, new RegExp(`^WARN_LASTING_LOST.*which may be lost: .*${cure}`));
+    assert.equal(seed.settings.size, 0);
+    const options = cure.includes('file') ? { tables: { file: '/tables' } } : {};
+    const careful = await start(world, options, { seed });
+    await leaveCutOff(careful, !cure.includes('file'));
+    if (cure.includes('file')) await start(world, options, { seed, files: careful.process.files });
+    await world.until(() => seed.settings.has('vat'));
+    await neverWarns(world, careful, /^WARN_LASTING_LOST/);
+  });
+
+for (const [cure, pauseMs, timeoutMs] of [
+  ['make them quicker', 1, undefined],
+  ['call leave\\(\\) with a longer timeoutMs', 100, 120_000],
+] as const)
+  scene(`a stop before listeners have all: "${cure}" lets them finish`, async (world) => {
+    const heardBeforeStop = async (ms: number, leaveMs?: number) => {
+      const member = await start(world);
+      let heard = 0;
+      const work = (): void => {
+        if ((heard += 1) % 128 === 0) member.process.pause(ms);
+      };
+      const subscription = member.settings.subscribe(work, { local: true });
+      for (let at = 0; at < 20_000; at += 1) member.settings.set('vat', `${at}`);
+      if (leaveMs !== undefined) await member.db.leave({ timeoutMs: leaveMs });
+      await member.db.stop();
+      subscription.close();
+      return { ...member, heard };
+    };
+    const hasty = await heardBeforeStop(100);
+    await warned(world, hasty, new RegExp(`^WARN_LIMIT.*before its listeners.*${cure}`));
+    assert.ok(hasty.heard < 20_000);
+    assert.equal((await heardBeforeStop(pauseMs, timeoutMs)).heard, 20_000);
+  });
+
+// Mistaken calls and options
+
+for (const advised of ['*', 'shop'])
+  scene(
+    `existingNetworks that protects nothing: ${advised} keeps an empty start out`,
+    async (world) => {
+      const mistaken = await start(world, { existingNetworks: ['all'] });
+      await warned(
+        world,
+        mistaken,
+        /protects nothing.*Use \* for all networks, or names such as shop/,
+      );
+      assert.equal(mistaken.network.standing, 'ready');
+      const guarded = await start(world, { existingNetworks: [advised] });
+      await neverWarns(world, guarded, /protects nothing/);
+      assert.equal(guarded.network.standing, 'joining');
+    },
+  );
+
+scene('a duration in expiresAt: in ttlMs, it keeps the entry that long', async (world) => {
+  const member = await start(world);
+  const codes = member.network.table('codes', utf8(), { ttlMs: 1_000 });
+  codes.set('first', '1', { expiresAt: 60_000 });
+  await warned(world, member, /^WARN_USAGE.*expires in 1970: .*a duration goes into ttlMs/);
+  codes.set('second', '2', { ttlMs: 60_000 });
+  await world.sleep(59_000);
+  assert.deepEqual([...codes.keys()], ['second']);
+});
+
+scene('a misspelt option of leave(): the named one forgets the network', async (world) => {
+  const member = await start(world, { tables: { file: '/tables' } });
+  member.settings.set('vat', '19');
+  const sizeAfter = async (options: object): Promise<number> => {
+    member.db.network('shop')!.leave(options);
+    await world.sleep(5_000);
+    await member.db.joinNetwork('shop');
+    return member.settings.size;
+  };
+  assert.equal(await sizeAfter({ forgot: true }), 1);
+  const [option] = await warned(world, member, /^WARN_USAGE.*the network, pass \{ (\w+): true \}/);
+  assert.equal(await sizeAfter({ [option!]: true }), 0);
+});
+
+scene('a subscription that overflows: with a larger buffer, it hears all', async (world) => {
+  const member = await start(world);
+  const heardWith = async (buffer: number): Promise<number> => {
+    const table = member.network.table(`of ${buffer}`, utf8());
+    let heard = 0;
+    const subscription = table.subscribe(() => (heard += 1), { local: true, buffer });
+    fill({ ...member, settings: table }, 10);
+    await world.sleep(1_000);
+    subscription.close();
+    return heard;
+  };
+  assert.notEqual(await heardWith(2), 10);
+  await warned(world, member, /^WARN_LIMIT: a subscription to the table of 2 .*raise buffer/);
+  assert.equal(await heardWith(100), 10);
+});
+
+for (const cure of ['try again later', 'write without a batch', 'raise the limit'])
+  scene(`too many batches: "${cure}" lets the write pass`, async (world) => {
+    const writeOn = ({ network, settings }: Member, key: string): void =>
+      network.batch(() => {
+        for (const half of 'ab') settings.set(`${key}${half}`.padEnd(100), 'v');
+      });
+    const writeMany = (member: Member): void => {
+      for (let at = 0; at < 20; at += 1) writeOn(member, `${at}`);
+    };
+    let member = await start(world, { limits: { maxBatchBytes: 2_000 } });
+    assert.throws(() => writeMany(member), { code: 'ERR_TABLES_FULL', message: new RegExp(cure) });
+    if (cure === 'try again later') await world.sleep(16 * 60_000);
+    if (cure === 'raise the limit') {
+      member = await restart(world, member, { limits: { maxBatchBytes: 100_000 } });
+      writeMany(member);
+    }
+    if (cure === 'write without a batch') member.settings.set('lasta'.padEnd(100), 'v');
+    else writeOn(member, 'last');
+    assert.equal(member.settings.get('lasta'.padEnd(100)), 'v');
+  });
+
+scene('a long hand-over: with time to end, all entries arrive', async (world) => {
+  const entriesAfter = async (graceMs: number): Promise<[Member, number]> => {
+    const [heir, member] = await startPair(world, { compression: false });
+    await world.sleep(2_000);
+    world.network.setBandwidth(member.process.host, 20_000);
+    fill(member, 80, 'x'.repeat(10_000));
+    await Promise.race([member.db.stop().catch(() => undefined), world.sleep(graceMs)]);
+    if (member.process.isRunning) member.process.crash();
+    await world.sleep(5_000);
+    return [member, heir.settings.size];
+  };
+  const [killed, few] = await entriesAfter(25_000);
+  await warned(
+    world,
+    killed,
+    /^WARN_LIMIT.*the rest can be lost, so give it a longer grace period/,
+  );
+  assert.ok(few < 80);
+  assert.equal((await entriesAfter(120_000))[1], 80);
+});
+
+scene('a forget of a member that runs: once it has stopped, it passes', async (world) => {
+  const [a, b] = await startPair(world);
+  await assert.rejects(a.db.forget(b.db.name), /is still running: stop it first/);
+  b.process.crash();
+  await world.until(() => a.db.members().length === 1);
+  await a.db.forget(b.db.name);
+  await neverWarns(world, a, /^WARN_/);
+});
+
+scene('a lone surrogate: after toWellFormed(), the text is written', async (world) => {
+  const { settings } = await start(world);
+  const cut = 'a😀'.slice(0, 2);
+  assert.throws(() => settings.set('name', cut), /lone surrogate.*or call toWellFormed\(\)/);
+  settings.set('name', cut.toWellFormed());
+  assert.equal(settings.get('name'), 'a\uFFFD');
+});

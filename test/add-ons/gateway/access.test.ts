@@ -253,7 +253,7 @@ test('an agent empties a table that it has lost as soon as it reconnects', async
   });
 });
 
-test('views that would overwrite each other at the agent warn', async () => {
+test('views that would overwrite each other at the agent warn, and those with distinct prefixes do not', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { db } = world.node('n1');
     const warnings: string[] = [];
@@ -267,10 +267,14 @@ test('views that would overwrite each other at the agent warn', async () => {
         { table: two, prefix: id },
       ],
     });
+    await enter('a');
+    assert.match(
+      warnings.splice(0).join(),
+      /^WARN_USAGE .*orders overlap.*distinct names or prefixes/,
+    );
+    await world.sleep(61_000);
     await enter('b');
     assert.deepEqual(warnings, []);
-    await enter('a');
-    assert.match(warnings.join(), /^WARN_USAGE .*orders overlap/);
   });
 });
 

@@ -300,7 +300,7 @@ test('a view that is too large is refused, and the others are sent', async () =>
     const [large, small] = ['large', 'small'].map((name) => prod.table(name, json<unknown>()));
     for (let at = 0; at < 12; at += 1) large!.set(`k${at}`, 'x'.repeat(100_000));
     small!.set('a', 1);
-    const views = [large!, small!].map((table) => ({ table }));
+    let views = [large!, small!].map((table) => ({ table, prefix: '' }));
     const { fleet } = await served(world, { tables: () => views });
     const ann = fleet.connect('ann');
     const errors: string[] = [];
@@ -311,6 +311,10 @@ test('a view that is too large is refused, and the others are sent', async () =>
     await world.until(() => ann.table('small').size === 1);
     assert.deepEqual(errors, ['large ERR_AGENT_LIMIT']);
     assert.equal(ann.table('large').size, 0);
+    // The gateway's log advises a longer prefix.
+    views = [{ table: large!, prefix: 'k1' }];
+    const bob = fleet.connect('bob');
+    await world.until(() => bob.table('large').size === 3);
   });
 });
 

@@ -107,3 +107,40 @@ scene('a peers file that is none: without it, the member has its tables', async 
   assert.equal(next.settings.get('vat'), '19');
   await neverWarns(world, next, /^WARN_PEERS_FILE/);
 });
+
+for (const [mistaken, advice] of [
+  ['${SEED}', 'write its value'],
+  ['dns+shop.internal', 'write NAME or NAME:PORT'],
+  ['shop.internal,shop.internal', 'give each seed by itself'],
+] as const)
+  scene(`the seed ${mistaken}: "${advice}" finds the cluster`, async (world) => {
+    const [seed, member] = [await start(world), await start(world)];
+    world.names.set('shop.internal', [seed.process.host]);
+    await assert.rejects(member.db.join([mistaken]));
+    await warned(world, member, new RegExp(`^WARN_SEEDS: the seed .*: ${advice}`));
+    assert.equal(await member.db.join(['shop.internal']), 1);
+    await assertShared(world, seed, member);
+  });
+
+scene('seeds on another network: the named address lets them reach it', async (world) => {
+  const seed = await start(world, {}, { host: '100.64.0.7' });
+  const interfaces = ['10.1.0.2', '100.64.0.2'].map((host) => ({
+    host,
+    prefixBits: 24,
+    isInternal: false,
+    hasDefaultRoute: host === '10.1.0.2',
+  }));
+  const startWith = (options: NetworkDBOptions) => {
+    const sourceHost = (_: string, done: (host: string) => void): void => done('100.64.0.2');
+    const transport = world.network.transport({ host: '100.64.0.2', interfaces });
+    const ports = () => ({ transport: Object.assign(transport, { sourceHost }) });
+    return start(world, { bindAddress: '0.0.0.0', ...options }, { seed, ports });
+  };
+  const lost = await startWith({});
+  const words = /^WARN_ADVERTISE_MISMATCH.*are on another network.*NETWORKDB_ADVERTISE=(\S+)/;
+  const [advertiseAddress = ''] = await warned(world, lost, words);
+  await lost.db.close();
+  const found = await startWith({ advertiseAddress });
+  await assertShared(world, seed, found);
+  await neverWarns(world, found, /^WARN_ADVERTISE/);
+});

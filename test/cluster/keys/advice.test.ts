@@ -5,6 +5,7 @@ import { mock } from 'node:test';
 import { keyFingerprint, Keyring } from '../../../src/codec/index.ts';
 import type { GossipError, NetworkDBOptions } from '../../../src/index.ts';
 import type { World } from '../../../src/simulator/index.ts';
+import { Memberlist } from '../../../src/cluster/index.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
 import type { Member } from '../../support/advice.ts';
 import {
@@ -230,6 +231,20 @@ scene('a save by an only replica: it passes with its own address as its seed', a
   assert.deepEqual(stored, [NEW]);
 });
 
+scene('a save beside a process with another key: with the stored key, it passes', async (world) => {
+  const lone = await start(world, keyed(OLD));
+  const service = await start(world, keyed(NEW), { seed: lone });
+  let stored = [NEW];
+  const rotate = ({ db }: Member): Promise<unknown> =>
+    db.rotateKey({ revoke: true, key: THIRD, save: (keys) => (stored = keys) });
+  await assert.rejects(rotate(lone), /could overwrite: restart this process with the stored key/);
+  assert.deepEqual(stored, [NEW]);
+  const member = await restart(world, lone, keyed(...stored), { seed: service });
+  await rotate(member);
+  assert.deepEqual(stored, [THIRD]);
+  await assertShared(world, service, member);
+});
+
 scene('a change that waits for a member: the line "now" goes on without it', async (world) => {
   const a = await startByFile(world);
   const b = await startByFile(world, a);
@@ -346,3 +361,59 @@ scene(
     await neverWarns(world, await restart(world, member, keyed(OLD), { seed }), /^WARN_KEY_LOG/);
   },
 );
+
+scene('a revoked key as the first of a file: a fresh one is taken', async (world) => {
+  const member = await startByFile(world);
+  for (const lines of [[OLD, NEW], [NEW, OLD], [NEW], [OLD]]) {
+    edit(member, ...lines);
+    await world.sleep(60_000);
+  }
+  await warned(world, member, /^WARN_KEY_FILE.*is revoked.*(choose a fresh key|whatever wrote)/);
+  assertKeys(member, NEW);
+  edit(member, THIRD);
+  await world.sleep(60_000);
+  await staysQuiet(world, member, /^WARN_KEY_FILE/);
+  assertKeys(member, THIRD);
+});
+
+scene('the only key that admits: it can go once another is added', async (world) => {
+  const member = await start(world, keyed(OLD));
+  const { keyring } = member.db;
+  await member.db.rotateKey({ revoke: false });
+  assert.throws(() => keyring.remove(OLD), /with which a process can join: add another first/);
+  keyring.add(NEW);
+  keyring.remove(OLD);
+  await world.sleep(60_000);
+  assert.deepEqual(
+    [await admits(world, member, NEW), await admits(world, member, OLD)],
+    [true, false],
+  );
+});
+
+// Beside Go
+
+scene('a rotation beside another program: the three steps change the key', async (world) => {
+  const options = { ...keyed(OLD), wire: 'memberlist' } as const;
+  const seed = await start(world, options);
+  // Without the metadata of the tables, a bare member looks like one of Go's.
+  const { host, runtime } = world.start('other program', () => undefined);
+  const other = await Memberlist.create({ ...options, bindAddress: host, runtime });
+  await other.join([seed.process.host]);
+  await assert.rejects(seed.db.rotateKey({ revoke: true, key: NEW }), {
+    code: 'ERR_ROTATION_BLOCKED',
+    message: /such as Go's memberlist\), so the old key stays: change the key in the three steps/,
+  });
+  assertKeys(seed, OLD);
+  for (const [step, key] of [
+    ['add', NEW],
+    ['use', NEW],
+    ['remove', OLD],
+  ] as const) {
+    for (const { keyring } of [seed.db, other]) keyring[step](key);
+    await world.sleep(10_000);
+  }
+  await neverWarns(world, seed, /^WARN_FOREIGN_TRAFFIC/);
+  assertKeys(seed, NEW);
+  assert.equal(seed.db.members().length, 2);
+  await other.close();
+});

@@ -1,7 +1,7 @@
 // The advice about calls and messages, followed to its end.
 import assert from 'node:assert/strict';
 
-import { json, utf8 } from '../../../src/index.ts';
+import { bytes, json, utf8 } from '../../../src/index.ts';
 import type { Member } from '../../support/advice.ts';
 import { restart, scenes, start, startPair, staysQuiet, warned } from '../../support/advice.ts';
 
@@ -125,4 +125,78 @@ scene('a watch of all topics: opened with an empty list, it follows addTopic()',
   assert.equal(await firstOf({}), 'weather');
   await warned(world, member, /^WARN_USAGE.*reads all topics: open it with \{ topics: \[\] \}/);
   assert.equal(await firstOf({ topics: [] }), 'sport');
+});
+
+scene(
+  'a stop before the replies are sent: after a drain and their end, all arrive',
+  async (world) => {
+    const caller = await start(world);
+    const imagesOf = ({ network }: Member) => network.service('images', bytes);
+    const lostBy = async (server: Member, isDrained: boolean): Promise<number> => {
+      imagesOf(server).serve(() => new Uint8Array(2 ** 20));
+      await world.sleep(1_000);
+      world.network.setBandwidth(server.process.host, 300_000);
+      const call = () =>
+        imagesOf(caller).call(server.db.name, Uint8Array.of(1), { timeoutMs: 90_000 });
+      const calls = Promise.allSettled(Array.from({ length: 12 }, call));
+      await world.sleep(500);
+      if (isDrained) {
+        server.db.drain();
+        await calls;
+      }
+      await server.db.stop();
+      return (await calls).filter(({ status }) => status === 'rejected').length;
+    };
+    const hasty = await start(world, { compression: false }, { seed: caller });
+    assert.notEqual(await lostBy(hasty, false), 0);
+    await warned(
+      world,
+      hasty,
+      /^WARN_LIMIT.*all its replies.*drain it and let its calls end before/,
+    );
+    assert.equal(
+      await lostBy(await start(world, { compression: false }, { seed: caller }), true),
+      0,
+    );
+  },
+);
+
+scene('a call to a member that runs too many: another member answers it', async (world) => {
+  const [a, b] = await startPair(world);
+  const spare = await start(world, {}, { seed: a });
+  const uploadsOf = ({ network }: Member) => network.service('uploads', bytes);
+  const stuck = Promise.withResolvers<Uint8Array>();
+  uploadsOf(b).serve(() => stuck.promise);
+  uploadsOf(spare).serve(() => Uint8Array.of(1));
+  await world.sleep(1_000);
+  const call = ({ db }: Member) => uploadsOf(a).call(db.name, new Uint8Array(2 ** 20));
+  const running = Array.from({ length: 64 }, () => call(b).catch(() => undefined));
+  await world.sleep(5_000);
+  await assert.rejects(call(b), /runs too many calls, so call again later, or call another member/);
+  await warned(world, b, /^WARN_LIMIT.*as busy.*make it quicker, or serve it on more members/);
+  assert.deepEqual([...(await call(spare))], [1]);
+  stuck.resolve(Uint8Array.of(2));
+  await Promise.all(running);
+  assert.deepEqual([...(await call(b))], [2]);
+});
+
+scene('a watch that pauses too long: a new one that is read gets all', async (world) => {
+  const [a, b] = await startPair(world);
+  const [sender, reader] = [a, b].map(({ network }) => network.channel('news', utf8()));
+  const readAfter = async (pauseMs: number): Promise<void> => {
+    const watch = reader!.watch();
+    await watch.ready;
+    const sending = (async () => {
+      for (let left = 30; left > 0; left -= 1) await sender!.publish('x'.repeat(100_000));
+    })();
+    await world.sleep(pauseMs);
+    let heard = 0;
+    for await (const { message } of watch) if ((heard += message.length) === 3_000_000) break;
+    await sending;
+  };
+  await assert.rejects(
+    readAfter(120_000),
+    /lost messages: open a new one, and read it without long/,
+  );
+  await readAfter(100);
 });

@@ -115,3 +115,21 @@ test('reloads raise nothing outside a development server', async () => {
   const play = reloads(5, (network) => network.channel('news').subscribe(ignore));
   for (const mode of ['production', '']) assert.deepEqual(await warningsOf(play, mode), []);
 });
+
+test('with the recipe of the warning, only the newest code listens, and nothing is raised', async () => {
+  const play = (hasSignal: boolean, heard: number[]) => async (join: Join) => {
+    let reload: AbortController | undefined;
+    for (let version = 1; version <= 4; version += 1) {
+      const news = (await join(version)).network.channel('news', json());
+      reload?.abort();
+      const { signal } = (reload = new AbortController());
+      news.subscribe(() => heard.push(version), { local: true, ...(hasSignal && { signal }) });
+      if (version === 4) await news.publish('sale');
+    }
+  };
+  const [before, after]: [number[], number[]] = [[], []];
+  const [warning = ''] = await warningsOf(play(false, before));
+  assert.match(warning, /earlier ones still run.*pass \{ signal \}, and abort the previous one/);
+  assert.deepEqual(await warningsOf(play(true, after)), []);
+  assert.deepEqual([before, after], [[1, 2, 3, 4], [4]]);
+});

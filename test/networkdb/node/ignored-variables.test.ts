@@ -67,6 +67,20 @@ test('each call names the variables that it ignores, until it has their options'
     assert.deepEqual(await ignoredBy(start), expected, String(start));
 });
 
+test('the other two ways that the warning names end it too', async (t) => {
+  useEnvironment(t, { CLUSTER_KEYS, NETWORKDB_MACHINE: 'rack-1' });
+  const bare: Start = (runtime) => Memberlist.create({ ...LOOPBACK, runtime });
+  assert.deepEqual(await ignoredBy(bare), ['NETWORKDB_MACHINE']);
+  assert.match(
+    ignoredVariables('it', {}).join(),
+    /NETWORKDB_MACHINE: to use its value, use joinCluster\(\); .* unset it for this one/,
+  );
+  const whole: Start = async (runtime) => (await joinCluster('api', { ...LOOPBACK, runtime })).db;
+  assert.deepEqual(await ignoredBy(whole), []);
+  delete process.env['NETWORKDB_MACHINE'];
+  assert.deepEqual(await ignoredBy(bare), []);
+});
+
 test('keys in the options put NETWORKDB_KEY_FILE out of use, and joinCluster() says so', async (t) => {
   useEnvironment(t, { NETWORKDB_KEY_FILE: '/run/keys' });
   const options = { ...LOOPBACK, encryption: { keys: [CLUSTER_KEYS] } };

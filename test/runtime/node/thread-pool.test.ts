@@ -162,7 +162,7 @@ slow(
   },
 );
 
-slow('a warning names the pool if a save waits for its threads', NEEDS_UNIX, async (t) => {
+slow('a save that waits for the pool warns, and fewer jobs let it pass', NEEDS_UNIX, async (t) => {
   await using node = await started(t);
   const freePool = takePool(t);
   try {
@@ -173,9 +173,10 @@ slow('a warning names the pool if a save waits for its threads', NEEDS_UNIX, asy
   }
   assert.match(
     node.warnings.join(),
-    /^[^,]+ are slow, because all threads of Node's pool are busy/,
+    /^[^,]+ are slow, because all threads of Node's pool are busy.*run fewer such jobs at once/,
   );
   await node.save('third');
+  assert.match(readFileSync(node.file, 'utf8'), /second[^]*third/);
 });
 
 slow('a blocked event loop is not taken for a busy pool', async () => {

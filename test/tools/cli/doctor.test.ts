@@ -135,6 +135,9 @@ slow(
     const { output, exitCode } = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
     assert.match(output, /n2 at \S+ does not answer UDP pings from this machine/);
     assert.equal(exitCode, 1);
+    assert.match(output, /fix: allow inbound UDP on that port/);
+    group.network.dropPacket = null;
+    assert.equal((await runCommand(group, ['doctor', '-s', '10.0.0.1'])).exitCode, 0);
     const reach = await runCommand(group, ['reach', '-s', '10.0.0.1']);
     assert.equal(reach.exitCode, 3);
     assert.match(reach.told[0] ?? '', /no member can test its connections/);

@@ -98,52 +98,56 @@ slow('export fails, and names the idle network whose holders are all silent', as
   assert.doesNotMatch(await notesOf('acne'), /newer entries/);
 });
 
-slow('no command takes an old file for current, until the last one is back', async () => {
-  const cluster = new DbCluster();
-  const disks = [new MemoryFiles(), new MemoryFiles()];
-  const boot = async (at: number) => {
-    const options = { encryption: { keys: [KEY] }, tables: { file: '/tables' } };
-    return (await cluster.spawnDb(options, `10.1.0.${at + 1}`, { files: disks[at]! })).db.on(
-      'warning',
-      () => undefined,
-    );
-  };
-  const sleep = (ms: number): Promise<void> =>
-    settleFully(cluster, new Promise((resolve) => void cluster.clock.schedule(ms, resolve)));
-  const run = (...args: string[]) =>
-    runCommand(cluster, [...args, '--seed', '10.1.0.1', '--key-file', '-'], { input: KEY });
-  const [first, last] = [await boot(0), await boot(1)];
-  await settleFully(cluster, last.join(['10.1.0.1']));
-  const network = await settleFully(cluster, last.joinNetwork('acme'));
-  const settings = network.table('settings', json<string>(), { lifetime: 'network' });
-  settings.set('plan', 'free');
-  await sleep(3_000);
-  await settleFully(cluster, first.stop());
-  settings.set('plan', 'gold');
-  await settleFully(cluster, last.stop());
+for (const cure of ['start the other hosts', 'let a member join the network once'])
+  slow(`no command takes an old file for current, until you ${cure}`, async () => {
+    const cluster = new DbCluster();
+    const disks = [new MemoryFiles(), new MemoryFiles()];
+    const boot = async (at: number) => {
+      const options = { encryption: { keys: [KEY] }, tables: { file: '/tables' } };
+      return (await cluster.spawnDb(options, `10.1.0.${at + 1}`, { files: disks[at]! })).db.on(
+        'warning',
+        () => undefined,
+      );
+    };
+    const sleep = (ms: number): Promise<void> =>
+      settleFully(cluster, new Promise((resolve) => void cluster.clock.schedule(ms, resolve)));
+    const run = (...args: string[]) =>
+      runCommand(cluster, [...args, '--seed', '10.1.0.1', '--key-file', '-'], { input: KEY });
+    const [first, last] = [await boot(0), await boot(1)];
+    await settleFully(cluster, last.join(['10.1.0.1']));
+    const network = await settleFully(cluster, last.joinNetwork('acme'));
+    const settings = network.table('settings', json<string>(), { lifetime: 'network' });
+    settings.set('plan', 'free');
+    await sleep(3_000);
+    await settleFully(cluster, first.stop());
+    settings.set('plan', 'gold');
+    await settleFully(cluster, last.stop());
 
-  await boot(0);
-  const stale = await run('export');
-  assert.equal(stale.exitCode, 1);
-  assert.match(stale.told.join(), /acme: another host's tables file may have newer entries/);
-  assert.match((await run('get', 'acme', 'settings')).told.join(), /note: /);
-  const status = await run('status', '--json');
-  assert.match(status.output, /"code": ?"old-file"[^]*acme/);
-  for (const words of [
-    ['set', 'acme', 'settings', 'seats', '3'],
-    ['export', 'acme', 'settings', '--plain'],
-  ]) {
-    const { exitCode, told } = await run(...words);
-    assert.match(told.join(), /another host's tables file may have newer entries of .*acme/);
-    assert.deepEqual([exitCode, status.exitCode], [1, 1]);
-  }
+    const old = await boot(0);
+    const stale = await run('export');
+    assert.equal(stale.exitCode, 1);
+    assert.match(stale.told.join(), /acme: another host's tables file may have newer entries/);
+    assert.match((await run('get', 'acme', 'settings')).told.join(), /note: /);
+    const status = await run('status', '--json');
+    assert.match(status.output, /"code": ?"old-file"[^]*acme/);
+    for (const words of [
+      ['set', 'acme', 'settings', 'seats', '3'],
+      ['export', 'acme', 'settings', '--plain'],
+    ]) {
+      const { exitCode, told } = await run(...words);
+      assert.match(told.join(), /another host's tables file may have newer entries of .*acme/);
+      assert.deepEqual([exitCode, status.exitCode], [1, 1]);
+    }
 
-  await settleFully(cluster, (await boot(1)).join(['10.1.0.1']));
-  await sleep(10_000);
-  const { exitCode, output } = await run('export');
-  assert.deepEqual([exitCode, output.includes('gold')], [0, true]);
-  assert.doesNotMatch((await run('status', '--json')).output, /old-file/);
-});
+    assert.ok((await run('doctor')).output.includes(cure));
+    const isBack = cure === 'start the other hosts';
+    if (isBack) await settleFully(cluster, (await boot(1)).join(['10.1.0.1']));
+    else (await settleFully(cluster, old.joinNetwork('acme'))).leave();
+    await sleep(10_000);
+    const { exitCode, output } = await run('export');
+    assert.deepEqual([exitCode, output.includes(isBack ? 'gold' : 'free')], [0, true]);
+    assert.doesNotMatch((await run('status', '--json')).output, /old-file/);
+  });
 
 slow('status names a network that has too few copies', async () => {
   const { run, sleep, visit } = await start({ limits: { maxKeptBytes: 0 } });

@@ -6,6 +6,7 @@ import { MemoryFiles } from '../../../../src/simulator/index.ts';
 import { neverWarns, restart, scenes, start, staysQuiet, warned } from '../../../support/advice.ts';
 import { FaultyDisk, startOn, TABLES } from '../../../support/faulty-disk.ts';
 import { SmallVolume } from '../../../support/small-volume.ts';
+import { Disk } from './disk.ts';
 
 const scene = scenes();
 const SAVING: NetworkDBOptions = { tables: { file: TABLES } };
@@ -187,3 +188,27 @@ for (const [what, fault] of [
     assert.equal(next.settings.size, 2);
     await neverWarns(world, next, /^WARN_TABLES_FILE/);
   });
+
+scene(
+  'a failed compaction: no entry is lost, and a working volume drops the old values',
+  async (world) => {
+    const files = new Disk();
+    const member = await start(world, SAVING, { files });
+    for (const token of ['outdated', 'current']) {
+      member.settings.set('token', token);
+      await member.network.flush();
+    }
+    files.canReplace = false;
+    await warned(
+      world,
+      member,
+      /not compacted and still has outdated .*No entry is lost: free space.*permissions/,
+    );
+    assert.equal(member.settings.get('token'), 'current');
+    assert.match(files.get(TABLES)!, /outdated/);
+    files.canReplace = true;
+    await world.until(() => !files.get(TABLES)!.includes('outdated'), { withinMs: 300_000 });
+    await staysQuiet(world, member, /^WARN_TABLES_FILE/);
+    assert.equal((await restart(world, member, SAVING)).settings.get('token'), 'current');
+  },
+);
