@@ -57,7 +57,8 @@ const INTRO = `# Options
 
 \`joinCluster()\` and \`NetworkDB.create()\` take these options. A dot stands for a nested object, so
 \`gossip.intervalMs\` is \`{ gossip: { intervalMs: 100 } }\`. Times are in milliseconds. The defaults are those of
-\`NetworkDB.create()\`; \`joinCluster()\` [fills in some more](../use/starting.md), and also takes
+\`NetworkDB.create()\`; \`joinCluster()\` reads [more of the environment](environment.md),
+takes a port from [a range](network.md#ports), and also takes
 \`seeds\`, \`waitForReady\`, \`timeoutMs\` and \`signal\`. [Tuning](../run/tuning.md) says which option to
 change for which goal.`;
 

@@ -311,7 +311,7 @@ export interface DnsOptions {
   readonly timeoutMs: number;
   /**
    * Milliseconds that DNS caches may keep an answer. A member whose seeds may be out of date looks for its cluster
-   * this long before it becomes ready alone.
+   * this long before it starts without the others.
    *
    * @defaultValue 40000
    */
