@@ -1,8 +1,10 @@
-// The advice of the registry and the rate limits, followed to its end.
+// The advice of the registry, the gateway and the rate limits, followed to its end.
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
+import { deserialize, serialize } from 'node:v8';
 
 import { expressStore, rateLimiter } from '../../src/add-ons/rate-limit/index.ts';
+import { MESSAGES } from '../../src/add-ons/rate-limit/message.ts';
 import { registry } from '../../src/add-ons/registry/index.ts';
 import { json, utf8 } from '../../src/index.ts';
 import type { Member } from '../support/advice.ts';
@@ -15,6 +17,7 @@ import {
   staysQuiet,
   warned,
 } from '../support/advice.ts';
+import { gatewayOf } from './gateway/test-socket.ts';
 
 const scene = scenes();
 
@@ -121,3 +124,56 @@ scene(
     await neverWarns(world, told, /^WARN_USAGE/);
   },
 );
+
+scene('a value that agents cannot get: without its BigInt, they see it', async (world) => {
+  const { db } = await world.spawn();
+  const warnings: string[] = [];
+  db.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));
+  const table = (await db.joinNetwork('shop')).table<unknown>('orders', {
+    encode: (value) => serialize(value),
+    decode: (bytes): unknown => deserialize(bytes),
+  });
+  table.set('first', { cents: 1234n });
+  const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
+  const { sent } = await enter('ann');
+  await warned(world, { warnings }, /^WARN_USAGE.*as absent.*write it without BigInts and cycles/);
+  assert.doesNotMatch(sent.join(), /cents/);
+  table.set('first', { cents: 1234 });
+  await world.until(() => sent.join().includes('"cents":1234'));
+  warnings.length = 0;
+  assert.match((await enter('bob')).sent.join(), /"cents":1234/);
+  await neverWarns(world, { warnings }, /^WARN_USAGE/);
+});
+
+for (const [advice, curedWindowMs, curedProcesses] of [
+  ['stop members that keep restarting', 3_600_000, 1],
+  ['shorten windowMs', 10_000, 5_000],
+] as const)
+  scene(`too many processes for a key: after "${advice}", all hits count`, async (world) => {
+    /** A peer reports 100 hits a second for 50 s, made by so many processes. */
+    const countWith = async (windowMs: number, processes: number) => {
+      const [member, peer] = await startPair(world);
+      const limiter = rateLimiter(member.network, { name: 'api', windowMs });
+      const channel = peer.network.channel(`rate-limit:${windowMs}:api`, MESSAGES);
+      await world.sleep(10_500 - (world.date % 10_000));
+      let counted = 0;
+      for (let seq = 0; seq < 50; seq += 1) {
+        const rows = Array.from({ length: 100 }, (_, at) => {
+          const hit = 100 * seq + at;
+          return ['ann', 0, `p${hit % processes}`, Math.floor(hit / processes) + 1, 0] as const;
+        });
+        const [date, before] = [Math.floor(world.date), limiter.get('ann')];
+        await channel.publish({ kind: 'last', process: 'peer', seq, time: date, date, rows });
+        await world.sleep(100);
+        counted += limiter.get('ann') - before;
+        await world.sleep(date + 1_000 - world.date);
+      }
+      return { member, counted };
+    };
+    const crowded = await countWith(3_600_000, 5_000);
+    assert.ok(crowded.counted < 5_000);
+    await warned(world, crowded.member, new RegExp(`^WARN_LIMIT.*exceed its limit: .*${advice}`));
+    const cured = await countWith(curedWindowMs, curedProcesses);
+    assert.equal(cured.counted, 5_000);
+    await neverWarns(world, cured.member, /^WARN_LIMIT/);
+  });

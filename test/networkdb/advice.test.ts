@@ -83,6 +83,21 @@ scene('a member that is behind: with a higher rate, it keeps up', async (world) 
   await neverWarns(world, quick, /^WARN_MEMBER_BEHIND/);
 });
 
+// Backups
+
+scene('an import that runs out of room: with room, a second one finishes it', async (world) => {
+  const source = await start(world);
+  fill(source, 10, 'x'.repeat(1_000));
+  const backup = (await Array.fromAsync(source.db.export())).join('');
+  const { db, settings } = await start(world, { limits: { maxBytes: 20_000 } });
+  settings.set('logo', 'x'.repeat(14_000));
+  await assert.rejects(db.import(backup), /only in part, so run the import again: .*delete/);
+  assert.ok(settings.size > 1 && settings.size < 11);
+  settings.delete('logo');
+  await db.import(backup);
+  assert.deepEqual([...settings], [...source.settings]);
+});
+
 // Copies
 
 // @follows WARN_SYNC_INCOMPLETE

@@ -1,5 +1,6 @@
 import type { Network, Table } from '../../src/index.ts';
 import { utf8 } from '../../src/index.ts';
+import { FileFullError } from '../../src/networkdb/tables/file/whole-texts.ts';
 import type { Clock, FileStore } from '../../src/runtime/index.ts';
 import { TransportError } from '../../src/runtime/index.ts';
 import type { SimNode, SpawnOptions, World } from '../../src/simulator/index.ts';
@@ -21,6 +22,25 @@ export class FaultyDisk extends MemoryFiles {
           done(new TransportError('ERR_FILE', 'ENOSPC', { cause: { code: 'ENOSPC' } }));
       };
     return { ...store, append: faulty('append'), write: faulty('write') };
+  }
+}
+
+/** Refuses 20,000 bytes in the way that a store of whole texts is refused 480 MiB. */
+export class SmallStore extends MemoryFiles {
+  override store(clock: Clock): FileStore {
+    const store = super.store(clock);
+    const limited =
+      (method: 'append' | 'write'): FileStore['write'] =>
+      (path, text, done) => {
+        const kept = method === 'append' ? (this.get(path) ?? '') : '';
+        if (kept.length + text.length > 20_000) done(new FileFullError(path));
+        else store[method](path, text, done);
+      };
+    return {
+      read: (path, done) => store.read(path, done),
+      append: limited('append'),
+      write: limited('write'),
+    };
   }
 }
 

@@ -170,7 +170,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     this.#subscriptions = new Subscriptions({
       ...{ clock, logger, counters },
       onUnserializable: (table, error) => {
-        const text = `gateway: agents see a value of the table ${table} as absent, because it cannot be serialized as JSON`;
+        const text = `gateway: agents see a value of the table ${table} as absent, because it cannot be serialized as JSON: write it without BigInts and cycles, and let its codec add none`;
         network.node.warnOfUsage(
           text,
           { table, error: withMessage(error, 'JSON.stringify failed') },

@@ -417,3 +417,44 @@ scene('a rotation beside another program: the three steps change the key', async
   assert.equal(seed.db.members().length, 2);
   await other.close();
 });
+
+const FURTHER_KEYS = ['01', '02', '03', '04', '05'].map((it) => `hex:${it.repeat(32)}`).concat(NEW);
+
+for (const [advice, wrong, right] of [
+  ['use a comma', [`${OLD}; ${NEW}`], [`${OLD}, ${NEW}`]],
+  ['keep the newest ones', [OLD, ...FURTHER_KEYS], [OLD, NEW]],
+  ['restore the line or remove it', [OLD, NEW, 'revoked oops'], [OLD, NEW]],
+  ['remove the line to treat the keys as hand-written', ['rotation oops', OLD, NEW], [OLD, NEW]],
+  ['expected version 1 or 2', ['networkdb-keys 9', OLD, NEW], ['networkdb-keys 2', OLD, NEW]],
+  ['is not a key: it must be', [OLD, NEW.slice(0, -2)], [OLD, NEW]],
+] as const)
+  scene(`a key file that fails with "${advice}": corrected, it starts`, async (world) => {
+    const files = new MemoryFiles();
+    files.set(PATH, wrong.join('\n'));
+    await assert.rejects(start(world, BY_FILE, { files }), new RegExp(`line \\d .*${advice}`));
+    files.set(PATH, right.join('\n'));
+    const member = await start(world, BY_FILE, { files });
+    assertKeys(member, OLD, NEW);
+    await neverWarns(world, member, /^WARN_KEY_FILE/);
+  });
+
+scene(
+  'a rotation by a member that is shut out: one with the current key does it',
+  async (world) => {
+    const [a, b] = await startPair(world, keyed(OLD));
+    const out = await start(world, keyed(OLD), { seed: a });
+    await world.sleep(5_000);
+    for (const { process } of [a, b]) world.cut(process, out.process);
+    await world.sleep(30_000);
+    await a.db.rotateKey({ revoke: true, key: NEW });
+    world.heal();
+    await world.sleep(90_000);
+    await assert.rejects(out.db.rotateKey({ revoke: true, key: THIRD }), {
+      code: 'ERR_ROTATION_BLOCKED',
+      message: /call a member that has the current key/,
+    });
+    assertKeys(out, OLD);
+    await b.db.rotateKey({ revoke: true, key: THIRD });
+    for (const member of [a, b]) assertKeys(member, THIRD);
+  },
+);

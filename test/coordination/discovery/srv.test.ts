@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
+import { promises } from 'node:dns';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
@@ -7,6 +8,7 @@ import { test } from 'node:test';
 import type { Answer, Packet, Question } from 'dns-packet';
 import { decode, encode, TRUNCATED_RESPONSE } from 'dns-packet';
 
+import { written } from '../../../src/coordination/discovery/env.ts';
 import { env, srv } from '../../../src/coordination/discovery/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import type { Resolver } from '../../../src/runtime/index.ts';
@@ -14,6 +16,7 @@ import { isOutage, TransportError } from '../../../src/runtime/index.ts';
 import { serverResolver } from '../../../src/runtime/node/index.ts';
 import { originOf } from '../../../src/cluster/index.ts';
 import { answerTo, NameServer } from '../../support/ports/name-server.ts';
+import { slow } from '../../support/slow.ts';
 import { Asking } from '../../../testkit/peers/seeker.ts';
 
 /*
@@ -171,3 +174,36 @@ test('srv rejects invalid arguments immediately', () => {
   assert.throws(() => srv(NAME, { every: 1 } as never), refused);
   assert.throws(() => srv(NAME, { everyMs: -1 }), { code: 'ERR_CONFIG_INVALID' });
 });
+
+slow(
+  'a seed with the prefix dnssrv+ finds the cluster once it is written as advised',
+  async (t) => {
+    const resolver: Resolver = {
+      lookup: (host, done) => {
+        if (host === 'a.internal') done(null, ['127.0.0.1']);
+        else done(new TransportError('ERR_NAME_LOOKUP', `the system does not know ${host}`), []);
+      },
+    };
+    const startWith = async (seeds?: string) => {
+      const options = { bindAddress: '127.0.0.1', bindPort: 0, runtime: { resolver } };
+      const db = await NetworkDB.create(options);
+      t.after(() => db.close());
+      const warnings: string[] = [];
+      db.on('warning', ({ message }) => warnings.push(message));
+      if (seeds !== undefined) await db.join(written(seeds, 'NETWORKDB_SEEDS'));
+      return { db, warnings };
+    };
+    const { port } = (await startWith()).db.localMember;
+    // The variable cannot name a server, and the system's must not be asked.
+    t.mock.method(promises.Resolver.prototype, 'resolveSrv', async (name: string) =>
+      name.startsWith(NAME) ? [{ name: 'a.internal', port, priority: 0, weight: 0 }] : [],
+    );
+    const mistaken = await startWith(`dnssrv+${NAME}`);
+    const [, form] = /write (\S+) in NETWORKDB_SEEDS/.exec(mistaken.warnings.join()) ?? [];
+    assert.ok(form !== undefined, mistaken.warnings.join());
+    assert.equal(mistaken.db.members().length, 1);
+    const { db, warnings } = await startWith(form.replace('NAME', NAME));
+    await db.waitForMembers(2, { timeoutMs: 10_000 });
+    assert.deepEqual(warnings, []);
+  },
+);

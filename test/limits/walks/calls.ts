@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import type { NetworkDBOptions, Table } from '../../../src/index.ts';
 import { bytes, json, utf8 } from '../../../src/index.ts';
-import { FileFullError } from '../../../src/networkdb/tables/file/whole-texts.ts';
 import { rateLimiter } from '../../../src/add-ons/rate-limit/index.ts';
 import { MESSAGES } from '../../../src/add-ons/rate-limit/message.ts';
-import type { Clock, FileStore, GossipError } from '../../../src/runtime/index.ts';
-import { MemoryFiles } from '../../../src/simulator/index.ts';
+import type { GossipError } from '../../../src/runtime/index.ts';
+import { SmallStore } from '../../support/faulty-disk.ts';
 import type { Member, Scene, Walk, Walks } from '../scene.ts';
 import { keys, MIB } from '../scene.ts';
 
@@ -131,25 +130,6 @@ const DESERTED_NETWORKS: Walk = {
     };
   },
 };
-
-/** Refuses 20,000 bytes in the way that a store of whole texts is refused 480 MiB. */
-class SmallStore extends MemoryFiles {
-  override store(clock: Clock): FileStore {
-    const store = super.store(clock);
-    const limited =
-      (method: 'append' | 'write'): FileStore['write'] =>
-      (path, text, done) => {
-        const kept = method === 'append' ? (this.get(path) ?? '') : '';
-        if (kept.length + text.length > 20_000) done(new FileFullError(path));
-        else store[method](path, text, done);
-      };
-    return {
-      read: (path, done) => store.read(path, done),
-      append: limited('append'),
-      write: limited('write'),
-    };
-  }
-}
 
 /** The limits that a program reaches with its own calls. */
 export const CALLS: Walks = {

@@ -3,7 +3,15 @@ import assert from 'node:assert/strict';
 
 import { bytes, json, utf8 } from '../../../src/index.ts';
 import type { Member } from '../../support/advice.ts';
-import { restart, scenes, start, startPair, staysQuiet, warned } from '../../support/advice.ts';
+import {
+  neverWarns,
+  restart,
+  scenes,
+  start,
+  startPair,
+  staysQuiet,
+  warned,
+} from '../../support/advice.ts';
 
 const scene = scenes();
 
@@ -199,4 +207,22 @@ scene('a watch that pauses too long: a new one that is read gets all', async (wo
     /lost messages: open a new one, and read it without long/,
   );
   await readAfter(100);
+});
+
+scene('a subscription that lags: with each publish() awaited, it loses nothing', async (world) => {
+  const member = await start(world);
+  const news = member.network.channel('news', bytes);
+  let heard = 0;
+  await news.subscribe(() => (heard += 1), { local: true }).ready;
+  const large = new Uint8Array(2 ** 24);
+  const messages = Array.from({ length: 6 }, () => large);
+  await Promise.all(messages.map((it) => news.publish(it)));
+  await warned(world, member, /^WARN_LIMIT.*has lost messages: await each publish\(\)/);
+  assert.ok(heard < messages.length);
+  heard = 0;
+  member.warnings.length = 0;
+  await world.sleep(120_000);
+  for (const message of messages) await news.publish(message);
+  await neverWarns(world, member, /^WARN_LIMIT/);
+  assert.equal(heard, messages.length);
 });

@@ -1,6 +1,7 @@
 // Each test lets a command fail, reads its advice, and follows it.
 import assert from 'node:assert/strict';
 
+import { registry } from '../../../src/add-ons/registry/index.ts';
 import { json } from '../../../src/index.ts';
 import { runCommand, settleFully } from '../../support/command.ts';
 import { KEY, Shop } from '../../support/shop.ts';
@@ -55,5 +56,53 @@ slow('an import that waits for a failed holder passes after the forget that it n
   await shop.run(['forget', name]);
   assert.equal((await shop.run(['import', 'backup'], { input })).exitCode, 0);
   assert.equal((await plansOf(1)).get('plan'), 'gold');
+  await shop.close();
+});
+
+slow('an import that breaks off for lack of room is finished by a second run', async () => {
+  const shop = await Shop.of(2, { limits: { maxBytes: 20_000 } });
+  const flags = shop.flags(1);
+  const keys = Array.from({ length: 10 }, (_, at) => `k${at}`);
+  for (const key of keys) flags.set(key, 'x'.repeat(1_000));
+  const { output: input } = await shop.run(['export']);
+  await shop.close();
+
+  const next = await Shop.of(2, { limits: { maxBytes: 20_000 } });
+  next.flags(1).set('logo', 'x'.repeat(14_000));
+  await next.sleep(1_000);
+  const { exitCode, told } = await next.run(['import', 'backup'], { input });
+  assert.match(told.join(), /the import broke off; make room, and run it again to finish it/);
+  assert.equal(exitCode, 1);
+  next.flags(1).delete('logo');
+  await next.sleep(1_000);
+  assert.equal((await next.run(['import', 'backup'], { input })).exitCode, 0);
+  for (const number of [1, 2]) assert.deepEqual([...next.flags(number).keys()], keys);
+  await next.close();
+});
+
+slow('a withdrawal is confirmed once the path that status names is open', async () => {
+  const shop = await Shop.of(3);
+  const [own, , far] = shop.dbs.map(({ db }) => registry(db.network('shop')!, 'orders', json()));
+  const warnings: string[] = [];
+  shop.node(1).db.on('warning', ({ message }) => warnings.push(message));
+  own!.register('first');
+  await shop.sleep(1_000);
+  assert.deepEqual(far!.list(), ['first']);
+  const path = [shop.node(1).host, shop.node(3).host] as const;
+  shop.network.cut(...path);
+  await settleFully(shop, own!.withdraw());
+  assert.match(
+    warnings.join(),
+    /is withdrawn, so they may still send it requests: see networkdb status/,
+  );
+  assert.match((await shop.run(['status'])).output, /UDP and TCP are blocked between d1 and d3/);
+  shop.network.mend(...path);
+  await shop.sleep(120_000);
+  warnings.length = 0;
+  own!.register('second');
+  await shop.sleep(1_000);
+  assert.deepEqual(far!.list(), ['second']);
+  await settleFully(shop, own!.withdraw());
+  assert.deepEqual([far!.list(), warnings], [[], []]);
   await shop.close();
 });

@@ -1,18 +1,22 @@
 // Each fix of `networkdb doctor`, followed until the command finds nothing wrong.
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 
 import { cronCoordinator } from '../../../src/add-ons/cron/index.ts';
 import { registry } from '../../../src/add-ons/registry/index.ts';
 import { every } from '../../../src/coordination/discovery/index.ts';
 import type { Network, NetworkDBOptions } from '../../../src/index.ts';
 import { json, utf8 } from '../../../src/index.ts';
+import { TablesFile } from '../../../src/networkdb/tables/file/tables-file.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
+import { Fabric } from '../../../src/simulator/network/fabric.ts';
 import { Callers } from '../../support/callers.ts';
 import type { CommandOptions } from '../../support/command.ts';
 import { runCommand, settleFully } from '../../support/command.ts';
 import { FaultyDisk, TABLES } from '../../support/faulty-disk.ts';
 import { KEY, Shop } from '../../support/shop.ts';
 import { slowAfterFirst } from '../../support/slow.ts';
+import { SmallVolume } from '../../support/small-volume.ts';
 
 const declare = slowAfterFirst();
 const [D1, D2, D3, D4] = ['10.1.0.1', '10.1.0.2', '10.1.0.3', '10.1.0.4'];
@@ -44,7 +48,8 @@ function follow(
   ...cures: (readonly [fix: RegExp, cure: Cure])[]
 ): void {
   for (const [fix, cure] of cures)
-    declare(`"${problem.source}" ends with "${fix.source}"`, async () => {
+    declare(`"${problem.source}" ends with "${fix.source}"`, async (t) => {
+      t.after(() => mock.reset());
       const shop = await Shop.of(3, options);
       const doctor = async (): Promise<string> =>
         (await withKey(shop, key, ['doctor', '--seed', seeds], { host: OPERATOR })).output;
@@ -138,6 +143,24 @@ follow(
   /large packets are lost/,
   { cause: ({ network }) => (network.dropPacket = (_from, _to, bytes) => bytes.length > 1_300) },
   [/raise the MTU of the path/, openAll],
+);
+
+follow(
+  /d3 at \S+ could not be queried/,
+  {
+    // The simulator has no MTU for streams, so hold up each segment that a tunnel would drop.
+    cause: () => {
+      const { streamDelay } = Fabric.prototype;
+      mock.method(
+        Fabric.prototype,
+        'streamDelay',
+        function (this: Fabric, from: string, to: string, bytes: number) {
+          return from === D3 && bytes > 1_200 ? 60_000 : streamDelay.call(this, from, to, bytes);
+        },
+      );
+    },
+  },
+  [/if the path has a tunnel or VPN, raise the MTU of the path/, () => mock.reset()],
 );
 
 // Splits
@@ -331,6 +354,44 @@ follow(
   [/stop it/, (shop) => stop(shop, 4)],
 );
 
+follow(
+  /d4 is refused by its seeds/,
+  { ...STRANGER, key: `${KEY},${NEW}` },
+  [/restart it with your current configuration/, (shop) => restart(shop, 4)],
+  [/stop it/, (shop) => stop(shop, 4)],
+);
+
+function changeKey(shop: Shop, ...numbers: number[]): void {
+  const keyrings = numbers.map((number) => shop.node(number).db.keyring);
+  for (const keyring of keyrings) keyring.add(NEW);
+  for (const keyring of keyrings) keyring.use(NEW);
+  for (const keyring of keyrings) keyring.remove(KEY);
+}
+
+const AHEAD: Trouble = {
+  seeds: [D1, D2, D3].join(),
+  key: `${KEY},${NEW}`,
+  cause: (shop) => changeKey(shop, 3),
+  afterMs: 20_000,
+};
+
+follow(/d3 at \S+ answers this machine, but the other members consider it dead/, AHEAD, [
+  /check that they have its key/,
+  (shop) => changeKey(shop, 1, 2),
+]);
+
+follow(
+  /d1 at \S+ uses another key than the members that answered/,
+  AHEAD,
+  [/check whether the others are ahead in a change of key/, (shop) => changeKey(shop, 1, 2)],
+  [
+    /restart it with your current configuration/,
+    async (shop) => {
+      for (const number of [1, 2]) await restart(shop, number, { encryption: { keys: [NEW] } });
+    },
+  ],
+);
+
 follow(/WARN_FOREIGN_TRAFFIC.*restart it with your current configuration/, STRANGER, [
   /apply the advice in the message to the sender/,
   (shop) => restart(shop, 4),
@@ -407,6 +468,36 @@ async function addSaver(shop: Shop, files: MemoryFiles, file = TABLES): Promise<
   await shop.settle(db.join([D1]));
   await settleFully(shop, db.joinNetwork('shop'));
 }
+
+follow(
+  /d4 has used \d+ of \d+ of limits.tablesFileBytes/,
+  {
+    cause: async (shop) => {
+      // The real limit is 480 MiB, so report a smaller one wherever there is one.
+      const { get } = Object.getOwnPropertyDescriptor(TablesFile.prototype, 'limits')!;
+      mock.getter(TablesFile.prototype, 'limits', function (this: TablesFile) {
+        const { tablesFileBytes: use } = get!.call(this) as TablesFile['limits'];
+        return use === undefined ? {} : { tablesFileBytes: { ...use, allowed: 100_000 } };
+      });
+      await addSaver(shop, new MemoryFiles());
+      fill(9, 10_000)(shop);
+    },
+  },
+  [/delete lasting entries/, deleteEntries],
+  [
+    /export them, leave out runtime.files, and import them/,
+    async (shop) => {
+      const input = await succeed(shop, 'export');
+      await stop(shop, 4);
+      // It takes a file in pieces, as the file system does.
+      const volume = new SmallVolume();
+      await addSaver(shop, volume);
+      assert.equal((await shop.run(['import', 'backup'], { input })).exitCode, 0);
+      await shop.sleep(5_000);
+      assert.ok(volume.sizeOf(TABLES) > 90_000);
+    },
+  ],
+);
 
 const disk = new FaultyDisk();
 follow(
@@ -552,8 +643,12 @@ follow(
   [
     /with a revoked key, run networkdb export NETWORK with that key and its address as --seed, and stop it.*networkdb forget, and import that export/,
     async (shop) => {
-      // The command fails, because a member that is shut out is not ready. It still writes what that one has.
-      const { output: input } = await shop.run(['export', 'acme', '--seed', D3]);
+      const { output: input, exitCode, told } = await shop.run(['export', 'acme', '--seed', D3]);
+      assert.match(
+        told.join('\n'),
+        /no member that answers is ready[^]*backup is usable.*exit code 1/,
+      );
+      assert.equal(exitCode, 1);
       await stop(shop, 3);
       assert.equal((await withKey(shop, NEW, ['forget', 'd3', '--seed', D1], {})).exitCode, 0);
       const imported = await withKey(shop, NEW, ['import', 'backup', '--seed', D1], { input });

@@ -106,7 +106,7 @@ function outliers(
 const LIMIT_FIXES = new Map([
   [
     'tablesFileBytes',
-    'delete lasting entries, or remove runtime.files: the file system has no such limit',
+    'delete lasting entries, or export them, leave out runtime.files, and import them',
   ],
   [
     'maxBytes',

@@ -1,11 +1,16 @@
 // The advice about the tables file and its disk, followed to its end.
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 
 import type { NetworkDBOptions } from '../../../../src/index.ts';
+import { NetworkDB, utf8 } from '../../../../src/index.ts';
+import { nodeClock } from '../../../../src/runtime/node/index.ts';
 import { MemoryFiles } from '../../../../src/simulator/index.ts';
 import { neverWarns, restart, scenes, start, staysQuiet, warned } from '../../../support/advice.ts';
-import { FaultyDisk, startOn, TABLES } from '../../../support/faulty-disk.ts';
+import { FaultyDisk, SmallStore, startOn, TABLES } from '../../../support/faulty-disk.ts';
+import { slow } from '../../../support/slow.ts';
 import { SmallVolume } from '../../../support/small-volume.ts';
+import { temporaryFolder } from '../../../support/temporary-folder.ts';
 import { Disk } from './disk.ts';
 
 const scene = scenes();
@@ -167,9 +172,13 @@ scene('a slow disk: a faster one ends the warning', async (world) => {
     }
     return member;
   };
-  const slow = await writeOn(8_000);
-  await warned(world, slow, /^WARN_TABLES_FILE.*a crash would lose them: write less.*faster disk/);
-  await staysQuiet(world, slow, /^WARN_TABLES_FILE/);
+  const slowed = await writeOn(8_000);
+  await warned(
+    world,
+    slowed,
+    /^WARN_TABLES_FILE.*a crash would lose them: write less.*faster disk/,
+  );
+  await staysQuiet(world, slowed, /^WARN_TABLES_FILE/);
   await neverWarns(world, await writeOn(10), /^WARN_TABLES_FILE/);
 });
 
@@ -212,3 +221,66 @@ scene(
     assert.equal((await restart(world, member, SAVING)).settings.get('token'), 'current');
   },
 );
+
+scene(
+  'a stop on a disk that hangs: the other member, started first, has the changes',
+  async (world) => {
+    const [working, hanging] = [new MemoryFiles(), new FaultyDisk()];
+    const [a, b] = [await startOn(world, working), await startOn(world, hanging)];
+    hanging.fault = 'hangs';
+    a.settings.set('vat', '19');
+    await a.network.flush({ durable: true });
+    await a.node.stop();
+    await assert.rejects(b.node.db.stop(), { code: 'ERR_FILE' });
+    await warned(world, b, /^WARN_TABLES_FILE.*has not finished.*so start those before this one/);
+    hanging.fault = null;
+    assert.doesNotMatch(hanging.get(TABLES)!, /vat/);
+    for (const files of [working, hanging])
+      assert.equal((await startOn(world, files)).settings.get('vat'), '19');
+  },
+);
+
+scene(
+  'a damaged copy that is removed: no entry is lost, and free space takes more',
+  async (world) => {
+    const files = new SmallVolume(10_000);
+    const first = await start(world, SAVING, { files });
+    first.settings.set('vat', '19');
+    await first.db.stop();
+    files.set(TABLES, files.get(TABLES)!.replace(/^.*vat/m, `${'?'.repeat(4_000)}\n$&`));
+    const member = await start(world, SAVING, { files });
+    await warned(world, member, /What could not be read is in/);
+    member.settings.set('logo', 'x'.repeat(7_000));
+    await warned(world, member, /damaged was removed.*no entry is affected, but free some space/);
+    files.capacity = 100_000;
+    member.settings.set('banner', 'x'.repeat(7_000));
+    await member.network.flush({ durable: true });
+    await staysQuiet(world, member, /^WARN_TABLES_FILE/);
+    const { settings } = await restart(world, member, SAVING);
+    assert.deepEqual([...settings.keys()], ['banner', 'logo', 'vat']);
+  },
+);
+
+slow('a full store: the file system takes an export of its entries, and saves them', async (t) => {
+  const file = join(temporaryFolder(t), 'tables');
+  const startWith = async (options: NetworkDBOptions) => {
+    const place = { bindAddress: '127.0.0.1', bindPort: 0, tables: { file } };
+    const db = await NetworkDB.create({ ...place, ...options });
+    t.after(() => db.close().catch(() => undefined));
+    const network = await db.joinNetwork('shop');
+    return { db, settings: network.table('settings', utf8(), { lifetime: 'network' }) };
+  };
+  const full = await startWith({ runtime: { files: new SmallStore().store(nodeClock()) } });
+  const warning = new Promise<string>((resolve) => {
+    full.db.on('warning', ({ code, message }) => code === 'WARN_LIMIT' && resolve(message));
+  });
+  full.settings.set('logo', 'x'.repeat(30_000));
+  assert.match(await warning, /export them, leave out runtime.files, and import them/);
+  const backup = await Array.fromAsync(full.db.export());
+  await assert.rejects(full.db.stop(), { code: 'ERR_FILE' });
+  const next = await startWith({});
+  assert.equal(next.settings.size, 0);
+  await next.db.import(backup.join(''));
+  await next.db.stop();
+  assert.equal((await startWith({})).settings.get('logo')?.length, 30_000);
+});
