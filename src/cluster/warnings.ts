@@ -183,7 +183,7 @@ export class ClusterWarnings extends Warnings {
 const MISMATCH_ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_LABEL_MISMATCH: 'give both sides the same label, or keep the clusters apart',
   ERR_KEY_MISMATCH:
-    'that node has another key, or a change of key has shut it out: if it is yours, save what networkdb doctor calls out of reach, and restart it with your current configuration',
+    'that node has another key, or a change of key has shut it out: if it is yours, restart it with your current configuration, but first see in its log whether that loses entries',
   ERR_NOT_SEALED:
     'that node has no key: if it is yours, restart it with your current configuration',
   ERR_SEALED: 'give this node the encryption.keys of that one',

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 
 import { FIRST_LINE, LAST_LINE } from '../../../src/networkdb/node/backups/export-format.ts';
 import { json } from '../../../src/index.ts';
-import { readExport } from '../../support/command.ts';
-import { Shop } from '../../support/shop.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
+import { readExport, settleFully } from '../../support/command.ts';
+import { KEY, Shop } from '../../support/shop.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -107,6 +108,34 @@ slow('prune deletes a key whose line has expired', async () => {
   assert.equal(bans.get('ada'), 2);
   assert.match((await shop.run(['import', 'backup', '--prune'], { input })).output, /1 deleted/);
   assert.equal(bans.has('ada'), false);
+  await shop.close();
+});
+
+slow('a restore on a member that started without the others outlasts their return', async () => {
+  const shop = new Shop();
+  const disks = [new MemoryFiles(), new MemoryFiles()];
+  const start = async (at: number): Promise<void> => {
+    const options = { encryption: { keys: [KEY] }, tables: { file: 'tables' } };
+    const { db } = await shop.spawnDb(options, `10.1.0.${at + 1}`, { files: disks[at]! });
+    db.on('warning', () => undefined);
+    if (at > 0) await shop.settle(db.join(['10.1.0.1']));
+    await settleFully(shop, db.joinNetwork('shop'));
+  };
+  for (const at of [0, 1]) await start(at);
+  for (const key of ['a', 'b']) shop.flags(1).set(key, 1);
+  await shop.sleep(3_000);
+  await settleFully(shop, shop.node(1).db.stop());
+  shop.flags(2).set('a', 'wrong');
+  shop.flags(2).delete('b');
+  await settleFully(shop, shop.node(2).db.stop());
+
+  await start(0);
+  await shop.sleep(3_600_000);
+  const input = fileOf({ key: 'a', value: '1' }, { key: 'b', value: '1' });
+  assert.equal((await shop.run(['import', 'backup'], { input })).exitCode, 0);
+  await start(1);
+  await shop.sleep(5_000);
+  for (const number of [3, 4]) assert.deepEqual([...shop.flags(number).values()], [1, 1]);
   await shop.close();
 });
 

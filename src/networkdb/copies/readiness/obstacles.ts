@@ -72,7 +72,7 @@ export interface TablesEvidence {
 }
 
 const CURRENT_KEY =
-  'give it the current key, in its key file or with keyring.add(); or restart it with that key, but first save what networkdb doctor calls out of reach';
+  'give it the current key, in its key file or with keyring.add(); or restart it with that key, which without a tables file loses what only shut-out members have';
 const OPEN_PATH =
   'its requests fail: let it connect, or join the network on a host that reaches both';
 
