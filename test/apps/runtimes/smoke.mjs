@@ -97,8 +97,17 @@ const CHECKS = {
       return assert.equal(term.revision, 7n);
     }
   },
-  './codec'({ crc32 }) {
-    assert.equal(crc32(new TextEncoder().encode('123456789')), 0xcbf43926);
+  './codec'({ createWire, Keyring, wireKeyLengths }) {
+    const { packets } = createWire('protobuf', {
+      keyring: new Keyring(['ab'.repeat(32)], wireKeyLengths('protobuf')),
+      label: new Uint8Array(),
+      entropy: { fill: (bytes) => crypto.getRandomValues(bytes) },
+      verifyIncoming: true,
+      verifyOutgoing: true,
+      compression: false,
+    });
+    const message = Uint8Array.of(8, 1, 2, 3);
+    assert.deepEqual([...packets.open(packets.seal(message)).message], [...message]);
   },
   async './discovery'({ env }) {
     process.env.SMOKE_SEEDS = `${HOST}:${a.localMember.port}`;

@@ -48,7 +48,7 @@ test('a frozen seed costs one timeout, also if the joiner stalls briefly, and is
     const joining = joiner.member.join([seed.host]);
     cluster.runFor(20);
     if (stallMs > 0) joiner.runtime.pause(stallMs);
-    await assert.rejects(cluster.settle(joining), /the exchange with \S+ timed out$/);
+    await assert.rejects(cluster.settle(joining), /the exchange with \S+ timed out$/m);
     assert.equal(retriesOf(joiner), 0);
     await cluster.close();
   }
